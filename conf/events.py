@@ -50,6 +50,7 @@ EventKind = Literal[
     "training_back",
     "update_skipped",
     "upload_failed",
+    "weights_stuck",
     "wrong_answers_paid",
 ]
 """Every kind of event; docs/operations.md explains them."""

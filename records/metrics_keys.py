@@ -101,6 +101,12 @@ _POLICY = _keys(
         ("clip_high_share", "share", "mean", "Tokens whose ratio was clipped at 1 + epsilon_high."),
         ("grad_norm", "norm", "mean", "Global L2 norm of the gradient before clipping."),
         ("learning_rate", "rate", "last", "Learning rate used by the step's last update."),
+        (
+            "changed_weights_share",
+            "share",
+            "mean",
+            "Trained weights that an update of this step changed, by a sample. A float32 copy counts if there is one.",
+        ),
         ("masked_share", "share", "mean", "Completion tokens left out of the loss."),
         ("advantage_abs_mean", "advantage", "mean", "Mean absolute advantage over trained tokens."),
         (

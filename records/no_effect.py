@@ -12,7 +12,13 @@ from records.equal_rewards import FEWEST_STEPS, MANY_GROUPS, STEPS, Row
 from records.notice_advice import Settings, advise_unsolved
 from rewards.functions.advice import describe_form
 
-KINDS: tuple[EventKind, ...] = ("function_constant", "adapters_idle", "adapters_on_random_weights", "nothing_right")
+KINDS: tuple[EventKind, ...] = (
+    "function_constant",
+    "adapters_idle",
+    "adapters_on_random_weights",
+    "weights_stuck",
+    "nothing_right",
+)
 FLOAT32_EPSILON = 2.0**-23
 
 

@@ -46,6 +46,7 @@ from trainer.function_releases import select_function_facts
 from trainer.link import fit_selector, teachable
 from trainer.model_commit import COMMIT_OF, find_begun_folder, find_commit
 from trainer.plan.machine import check_data_memory, check_disk_early, check_gpu, check_plan
+from trainer.plan.movable import warn_of_stuck_weights
 from trainer.prepared.cache import reuse_whole
 from trainer.prepared.sample import SELECTOR_STEPS, Sample, choose_sample, read_sample, sample_for_selector
 from trainer.published_rate import describe_float32_rate
@@ -73,6 +74,7 @@ class Inputs:
     """Seconds in which the model was downloaded or converted. They do not count for pipeline.minutes."""
     sample: Sample | None = None
     """None: the start prepares all questions."""
+    is_resumed: bool = False
 
 
 def load_inputs(config: TrainConfig, before: Saved | None) -> Inputs:
@@ -106,7 +108,9 @@ def load_inputs(config: TrainConfig, before: Saved | None) -> Inputs:
         if not before.whole:
             report("identity_unchecked", str(before.where), UNCHECKED.format(where=before.where))
     policy = policy and _for_workers(config, policy)
-    return Inputs(tasks=tasks, policy=policy, identity=identity, fetch_s=fetch_s, sample=sample)
+    return Inputs(
+        tasks=tasks, policy=policy, identity=identity, fetch_s=fetch_s, sample=sample, is_resumed=bool(before)
+    )
 
 
 def _check_machine(config: TrainConfig) -> None:
@@ -158,6 +162,8 @@ def check_inputs(config: TrainConfig, inputs: Inputs, console: RunConsole, *, sf
         check_writable(cache)
     if inputs.policy is not None:
         _check_folder(config, inputs.policy)
+    if not sft_alone:
+        warn_of_stuck_weights(config, inputs.policy, is_resumed=inputs.is_resumed)
     check_plan(config, inputs.policy, None if sft_alone else inputs.tasks)
     if config.cluster.address is None and config.cluster.accelerator == "cpu":
         check_engines("cpu", config.rollout.engine.dtype)

@@ -1,5 +1,6 @@
 """The sentences at the top of a run's report: whether the run is healthy, and whether its score is optimistic."""
 
+import math
 from collections.abc import Sequence
 from dataclasses import dataclass
 from pathlib import Path
@@ -16,6 +17,10 @@ from records.report.curves import Rows
 
 DEV_FILE = "dev.json"
 """How the names of the benchmarks' dev sets end, on which scores are published."""
+LONG_STEPS, LONG_GROUPS = 200, 1600
+"""After so many steps, or steps with so many groups, a run should show a gain."""
+LATEST_ERRORS, ANY_ERRORS = 2.0, 3.0
+"""Standard errors by which the latest evaluation must beat the first, or else any other, which may have been lucky."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -53,8 +58,41 @@ def judge_health(rows: Rows, evaluations: Sequence[Evaluated], settings: Setting
         reason = f"no validation answer was right at step {latest.step}"
         return Health(state="doubtful", label="Needs attention", reason=reason)
     accuracy = f"accuracy on {len(latest.verdicts)} validation questions"
+    first = evaluations[0]
+    if _is_long(latest.step - first.step, settings) and not _has_gained(evaluations):
+        reason = (
+            f"{accuracy} shows no gain that chance could not explain, from {100 * first.accuracy:.1f} % at step "
+            f"{first.step} to {100 * latest.accuracy:.1f} % at step {latest.step}{_advise_flat(settings)}"
+        )
+        return Health(state="doubtful", label="Needs attention", reason=reason)
     reason = f"at step {latest.step}, {accuracy} is not below its best by more than chance{bounded}"
     return Health(state="healthy", label="Healthy", reason=reason)
+
+
+def _is_long(steps: int, settings: Settings) -> bool:
+    groups: int = steps * settings.get("pipeline.prompts_per_step", 1)
+    return steps >= LONG_STEPS or groups >= LONG_GROUPS
+
+
+def _has_gained(evaluations: Sequence[Evaluated]) -> bool:
+    first, *later = evaluations
+    return _beats(later[-1], first, LATEST_ERRORS) or any(_beats(one, first, ANY_ERRORS) for one in later)
+
+
+def _beats(later: Evaluated, first: Evaluated, errors: float) -> bool:
+    """McNemar's test, on the questions whose verdict has changed."""
+    gained = len(set(later.right) & set(first.wrong))
+    lost = len(set(later.wrong) & set(first.right))
+    return gained - lost > errors * math.sqrt(gained + lost)
+
+
+def _advise_flat(settings: Settings) -> str:
+    dtypes = {settings.get("learner.update_dtype"), settings.get("learner.dtype")}
+    if dtypes != {"bfloat16"} or settings.get("learner.lora.rank"):
+        return ""
+    return (
+        "; its update in bfloat16 rounds most steps away: try learner.update_dtype=float32 learner.learning_rate=1e-6"
+    )
 
 
 def describe_optimism(run: Path, rows: Rows, settings: Settings) -> str:

@@ -25,6 +25,7 @@ from trainer.learner.adapters import gathered_adapters, publish_adapters
 from trainer.learner.agreement import check_weights
 from trainer.learner.backend import can_drop_gradients, drop_gradients, start_engine
 from trainer.learner.cached_reference import CachedReference, can_cache, count_shared_layers
+from trainer.learner.changed_weights import ChangedWeights
 from trainer.learner.exactness import check_model
 from trainer.learner.loading import load_reference, load_trained, screen_output_layers
 from trainer.learner.memory import diagnose_passes, read_peak, run_if_it_fits, simulate_later_step
@@ -82,9 +83,11 @@ class LearnerRank:
             )
         policy = load_trained(spec)
         self._objective = Objective(spec.algo)
+        trained = sum(parameter.numel() for parameter in policy.parameters() if parameter.requires_grad)
         self._on_host = HostCopies(policy, spec.device) if spec.sleeps else None
         with self._on_host.withheld() if self._on_host else nullcontext():
             self._engine = start_engine(policy.to(spec.device), spec, rendezvous)
+        self._changed = ChangedWeights(self._engine.basic_optimizer, trained)
         self._reference: Policy | WithoutAdapters | None = None
         if spec.algo.kl.coefficient > 0 and config.lora.rank and spec.reference in (None, spec.policy):
             self._reference = WithoutAdapters(self.policy)
@@ -139,6 +142,8 @@ class LearnerRank:
         metrics = check | combine_metrics(statistics, packed, norms, with_reference=with_reference, device=self._device)
         metrics["policy/learning_rate"] = self._engine.optimizer.param_groups[0]["lr"]
         metrics["policy/skipped_updates"] = float(self._progress.skipped - skipped)
+        if norms:
+            metrics["policy/changed_weights_share"] = self._changed.take_share(self._device)
         if self._passes.limit is not None:
             metrics[PASS_LIMIT] = float(self._passes.limit)
         return metrics

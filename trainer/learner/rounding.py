@@ -20,19 +20,20 @@ def round_updates(optimizer: torch.optim.Optimizer) -> None:
 
 
 def _round_gradients(optimizer: torch.optim.Optimizer, *_: object) -> None:
-    for weight in _list_stepped(optimizer):
+    for weight in list_stepped(optimizer):
         _round(weight.grad)
 
 
 def _round_results(optimizer: torch.optim.Optimizer, *_: object) -> None:
-    for weight in _list_stepped(optimizer):
+    for weight in list_stepped(optimizer):
         if state := optimizer.state.get(weight):  # there is none if the first update was skipped
             _round(weight)
             for name in MOMENTS:
                 _round(state[name])
 
 
-def _list_stepped(optimizer: torch.optim.Optimizer) -> Iterator[torch.Tensor]:
+def list_stepped(optimizer: torch.optim.Optimizer) -> Iterator[torch.Tensor]:
+    """The tensors that the optimizer's present step writes."""
     for group in optimizer.param_groups:
         yield from (weight for weight in group["params"] if weight.grad is not None)
 

@@ -2,7 +2,8 @@
 
 Prints the place and memory of each process, and the time and cost of a step. It takes the settings of `quorum train`.
 On a CPU it times the machine for a few seconds, and counts the tokens of the data if that is given.
-For a model on the hub whose size it does not know, it fetches config.json and no weights.
+For a model on the hub whose size it does not know, it fetches config.json. For an update in bfloat16, it also
+reads a sample of the weights, of less than a megabyte, and warns if few of them can move.
 
 Examples:
   quorum plan experiment=finer_3b_bird cluster=split
@@ -33,6 +34,7 @@ from trainer.plan.data_memory import describe_data, describe_shortage
 from trainer.plan.devices import visible_devices
 from trainer.plan.duration import describe_duration
 from trainer.plan.machine import assumed, here
+from trainer.plan.movable import describe_stuck_weights
 from trainer.plan.recipe import find_misfits
 from trainer.plan.scaling import scaled
 from trainer.plan.stages import without_skipped_sft
@@ -58,6 +60,9 @@ def _plan(config: TrainConfig) -> int:
         say(f"warning: {sentence}")
     if sentence := describe_float32_rate(config.learner):
         say(f"warning: {sentence}")
+    with listening(Lines(say)):
+        if sentence := describe_stuck_weights(config, folder):
+            say(f"warning: {sentence}")
     if change := choose(config, shape, machine):
         sys.stdout.write(chosen(shown(change), machine) + "\n")
         config = applied(config, change)

@@ -369,3 +369,16 @@ def test_a_float32_copy_moves_many_times_as_many_weights(results):
     (rank,) = results[1]
     assert rank["float32_copy"]["moved"] > 5 * rank["published"]["moved"]
     assert rank["float32_copy"]["different"] > 3000
+
+
+@pytest.mark.parametrize("name", ["padded", "lora", "frozen_zero2", "zero3_divided", "bf16_zero1"])
+def test_a_float32_update_is_logged_to_change_most_weights_and_a_skipped_one_none(results, name):
+    _, second, _, skipped = results[2][0][name]["metrics"]  # half of the adapters have no gradient at first
+    assert second["policy/changed_weights_share"] > 0.8
+    assert skipped["policy/changed_weights_share"] == 0
+
+
+@pytest.mark.parametrize("name", [case["name"] for case in BESIDE_TORCH if case["name"].startswith("published")])
+def test_the_logged_share_of_changed_weights_is_that_of_all_weights(results, name):
+    logged, counted = results[1][0][name]["first_changed"]
+    assert logged == pytest.approx(counted, rel=0.15)

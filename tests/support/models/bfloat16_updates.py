@@ -5,6 +5,7 @@ from dataclasses import replace
 
 import torch
 import torch.distributed as dist
+from torch.nn.utils import parameters_to_vector
 
 from trainer.learner.policy import gathered_weights
 from trainer.learner.rank import LearnerRank
@@ -35,7 +36,7 @@ def train_beside_torch(spec, rendezvous, shares, folder, resumed_with):
         plain = {name: torch.nn.Parameter(weight.clone()) for name, weight in start.items()}
         optimizer = torch.optim.AdamW(plain.values(), lr=RATE, weight_decay=0.0, fused=True)
         schedule = torch.optim.lr_scheduler.LambdaLR(optimizer, lambda done: 1 - done / UPDATES)
-        train_half(learner, shares, plain, schedule)
+        first_changed, *_ = train_half(learner, shares, plain, schedule)
         learner.save(folder)
     spec = replace(spec, learner=spec.learner.model_copy(update=resumed_with))
     with closing(LearnerRank(spec, rendezvous)) as learner:
@@ -47,17 +48,22 @@ def train_beside_torch(spec, rendezvous, shares, folder, resumed_with):
             "weights": sum(weight.numel() for weight in start.values()),
             "moved": sum(int((ours[name] != start[name]).sum()) for name in start),
             "different": sum(int((ours[name] != plain[name]).sum()) for name in start),
+            "first_changed": first_changed,
             "state_bytes": [tensor.element_size() for tensor in (master, state[master]["exp_avg_sq"])],
         }
 
 
 def train_half(learner, shares, plain, schedule):
-    gradients = record_gradients(learner)
+    """Returns the share of weights that each update has changed, as logged and as counted in torch's."""
+    gradients, changed = record_gradients(learner), []
     for _ in range(UPDATES // 2):
-        learner.train(shares)
+        logged = learner.train(shares)["policy/changed_weights_share"]
+        before = parameters_to_vector(plain.values())
         for name, weight in plain.items():
             mean = gradients.pop(name) / dist.get_world_size()
             dist.all_reduce(mean)
             weight.grad = mean.bfloat16()
         schedule.optimizer.step()
         schedule.step()
+        changed.append((logged, float((parameters_to_vector(plain.values()) != before).float().mean())))
+    return changed

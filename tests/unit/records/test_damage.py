@@ -110,6 +110,25 @@ def test_health_is_that_of_the_latest_policy(rights: tuple[int, ...], has_warnin
     assert judge_health([], list_evaluations(*rights), {}, has_warnings=has_warnings).state == state
 
 
+@pytest.mark.parametrize(
+    ("rights", "every", "prompts", "state"),
+    [
+        ((50, 50, 50), 2000, 1, "doubtful"),
+        ((50, 55, 49, 53), 200, 1, "doubtful"),
+        ((50, 50), 50, 32, "doubtful"),
+        ((50, 50), 50, 8, "healthy"),
+        ((50, 52, 56), 2000, 1, "healthy"),
+        ((50, 60, 54), 2000, 1, "healthy"),
+    ],
+)
+def test_a_long_run_is_healthy_only_with_a_gain(rights: tuple[int, ...], every: int, prompts: int, state: str) -> None:
+    evaluations = [evaluate(every * place, right) for place, right in enumerate(rights)]
+    settings = {"pipeline.prompts_per_step": prompts, "learner.dtype": "bfloat16", "learner.update_dtype": "bfloat16"}
+    health = judge_health([], evaluations, settings, has_warnings=False)
+    assert health.state == state
+    assert ("no gain" in health.reason) == ("update_dtype=float32" in health.reason) == (state == "doubtful")
+
+
 def store(path: Path, evaluations: list[Evaluated]) -> Path:
     with RunFolder(path) as folder:
         for evaluation in evaluations:

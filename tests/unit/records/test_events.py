@@ -89,5 +89,5 @@ def test_every_kind_of_event_is_explained_and_reported():
     assert table == sorted(get_args(EventKind))
     source = "".join(file.read_text() for package in PACKAGES for file in (ROOT / package).rglob("*.py"))
     unnamed = {kind for kind in get_args(EventKind) if not re.search(rf'report\(\s*"{kind}"', source)}
-    # trainer/checks/notice_watch.py reports the kind that a notice has. These two are also known before step 1.
-    assert unnamed == set(KINDS) - {"adapters_idle", "adapters_on_random_weights"}
+    # trainer/checks/notice_watch.py reports the kind that a notice has. These three are also known before step 1.
+    assert unnamed == set(KINDS) - {"adapters_idle", "adapters_on_random_weights", "weights_stuck"}

@@ -1,0 +1,110 @@
+"""Counts the weights that an update can move, and warns of a run that rounds nearly all of its steps away.
+
+A step of AdamW is about the learning rate at most, whatever the gradient. It is lost if it is less than half the
+distance to the next number that the weight's format holds. In bfloat16 at 8e-6, that is so for every weight above 2^-8.
+"""
+
+import logging
+import re
+from functools import partial
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from conf.events import report
+from conf.schema.learner import LearnerConfig, ModelConfig
+from conf.schema.root import TrainConfig
+from conf.shipped import is_shipped
+from conf.terminal import visible
+from records.model_folder import read_choice
+
+if TYPE_CHECKING:
+    import numpy as np
+
+logger = logging.getLogger(__name__)
+
+FEWEST_MOVABLE = 0.05
+"""A guess between SmolLM2, which did not learn with 2 %, and the 10 to 17 % of usual models at the published rate."""
+SAFE_FLOAT32_RATE = 1e-7
+"""From this rate on, an update in float32 moves every weight below 1, so no file needs to be read."""
+RANDOM_DEVIATION, RANDOM_NUMBERS = 0.02, 2**17
+"""transformers draws new weights from a normal distribution with this deviation."""
+PART_NAMES = {"embeddings": re.compile(r"embed|lm_head|\bw[tp]e\b"), "mlp": re.compile(r"\.mlp\.")}
+"""The tensors of each value of learner.frozen, by their usual names in a model's files."""
+LAYER_NAME = re.compile(r"\b(?:layers|h)\.(\d+)\.")
+
+
+def count_movable(weights: "np.ndarray", rate: float, *, in_bfloat16: bool) -> float:
+    """The share of `weights` ([N] float32) that a step of `rate` changes.
+
+    >>> import numpy as np
+    >>> count_movable(np.array([0.003, -0.003, 0.005, 0.1], np.float32), 8e-6, in_bfloat16=True)
+    0.5
+    """
+    from rollout.models.tensors import narrow, widen  # it imports numpy
+
+    before = widen(narrow(abs(weights))) if in_bfloat16 else abs(weights)
+    after = before + before.dtype.type(rate)
+    if in_bfloat16:
+        after = widen(narrow(after))
+    return float((after != before).mean())
+
+
+def describe_stuck_weights(config: TrainConfig, folder: Path | None) -> str:
+    """The warning, or '' if none is due. `folder` is the model's, if it is on this machine. Without it, a model is
+    sampled in the hub's cache or on the hub. If nothing can be sampled, that is logged.
+    """
+    learner = config.learner
+    if learner.lora.rank or (not learner.updates_in_bfloat16 and learner.learning_rate >= SAFE_FLOAT32_RATE):
+        return ""
+    from rollout.models.weight_sample import WeightsUnread  # it imports numpy
+
+    try:
+        weights = _sample_trained(config.model, folder, learner)
+    except WeightsUnread as error:
+        logger.info(f"the weights that an update can move were not counted ({visible(str(error))})")
+        return ""
+    share = count_movable(weights, learner.learning_rate, in_bfloat16=learner.updates_in_bfloat16)
+    if share >= FEWEST_MOVABLE:
+        return ""
+    dtype, remedy = "float32", "learner.learning_rate=1e-6"
+    if learner.updates_in_bfloat16:
+        dtype, remedy = "bfloat16", f"learner.update_dtype=float32 {remedy}, which needs more memory"
+    return (
+        f"only {100 * share:.1f} % of this model's weights can move, so the run may learn next to nothing: in {dtype}, "
+        f"a step of learner.learning_rate={learner.learning_rate:g} is rounded away for all others. Write {remedy}"
+    )
+
+
+def warn_of_stuck_weights(config: TrainConfig, folder: Path | None, *, is_resumed: bool) -> None:
+    """The event puts the warning at the top of the run's report, where once is enough."""
+    if not (warning := describe_stuck_weights(config, folder)):
+        return
+    if is_resumed:
+        logger.warning(f"warning: {warning}")
+    else:
+        report("weights_stuck", "learner", f"warning: {warning}.")
+
+
+def _sample_trained(model: ModelConfig, folder: Path | None, learner: LearnerConfig) -> "np.ndarray":
+    """Raises WeightsUnread."""
+    import numpy as np
+
+    from rollout.models.weight_sample import WeightsUnread, sample_folder, sample_hub
+
+    if model.type != "pretrained" or model.random_weights:
+        return np.random.default_rng(0).normal(0.0, RANDOM_DEVIATION, RANDOM_NUMBERS).astype(np.float32)
+    is_trained = partial(_is_trained, learner)
+    if folder is not None:
+        if not any(folder.glob("*.safetensors")):
+            raise WeightsUnread("they exist only when the run has merged or converted the model")
+        return sample_folder(folder, is_trained)
+    published = read_choice(model.path) if is_shipped(model.path) else model
+    return sample_hub(published.path, published.revision, is_trained)
+
+
+def _is_trained(learner: LearnerConfig, name: str) -> bool:
+    parts, layers = learner.kept
+    if any(PART_NAMES[part].search(name) for part in parts):
+        return False
+    layer = LAYER_NAME.search(name)
+    return layer is None or int(layer[1]) >= layers
