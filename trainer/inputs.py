@@ -38,6 +38,7 @@ from rollout.prompt.tokenizer import load_tokenizer, open_tokenizer
 from rollout.replayed_lengths import read_lengths
 from rollout.tasks import DataError, TaskSet, load_tasks
 from rollout.tasks.check import check_agreement
+from trainer.answer_rounding import pin_rounding, select_rounding_fact
 from trainer.checks.model_check import check_policy
 from trainer.checks.notice_watch import warn_of_random_base
 from trainer.data import check_heldout
@@ -92,6 +93,7 @@ def load_inputs(config: TrainConfig, before: Saved | None) -> Inputs:
         warn_of_random_base(config)
     began = time.monotonic()
     saved = before.facts if before else {}
+    tasks, rounding = pin_rounding(tasks, saved)
     policy, commit = None, {}
     if config.model.type == "pretrained":
         policy = find_begun_folder(config.model, saved)
@@ -101,7 +103,7 @@ def load_inputs(config: TrainConfig, before: Saved | None) -> Inputs:
     identity = identity_of(config, tasks, policy)
     begun = saved if before else read_begun_facts(config, identity)
     sample = choose_sample(config, tasks) if begun is None else read_sample(begun)
-    if pinned := commit | select_function_facts(saved) | (sample.facts if sample else {}):
+    if pinned := commit | rounding | select_function_facts(saved) | (sample.facts if sample else {}):
         identity = replace(identity, facts=identity.facts | pinned)
     if before is not None:
         identity = before.check_inputs(identity, tasks, config)
@@ -249,6 +251,7 @@ def with_sft(config: TrainConfig, inputs: Inputs, policy: Path | None, before: S
     found = replace(identity_of(config, inputs.tasks, inputs.policy), reread=inputs.identity.reread)
     commit = {name: fact for name, fact in inputs.identity.facts.items() if name.startswith(COMMIT_OF)}
     found = replace(found, facts=found.facts | commit | select_function_facts(inputs.identity.facts))
+    found = replace(found, facts=found.facts | select_rounding_fact(inputs.identity.facts))
     if inputs.sample is not None:
         found = replace(found, facts=found.facts | inputs.sample.facts)
     if not config.sft.enabled:

@@ -21,6 +21,7 @@ from records.files import RecordsDamaged
 from records.identity import FILE, READERS, SFT_WEIGHTS, Fact, Facts, Identity, differences, setting_fact
 from records.run_folder import has_rows
 from rollout.tasks import TaskSet
+from trainer.answer_rounding import infer_rounding_fact
 from trainer.earlier_readers import find_newer_file, find_reread
 from trainer.function_releases import infer_function_facts
 from trainer.learner.spec import LEARNER, META, read_saved
@@ -123,8 +124,8 @@ def saved(run: Path, checkpoint: Checkpoint | None) -> Saved | None:
             return None
         kept = read_identity(run)
         if kept is None:
-            return Saved(where=run, facts={}, whole=False)
-        facts = kept.facts | infer_function_facts(kept, run)
+            return Saved(where=run, facts=infer_rounding_fact(None), whole=False)
+        facts = kept.facts | infer_function_facts(kept, run) | infer_rounding_fact(kept)
         return Saved(where=run, facts=facts, whole=True, read_earlier=_date_reading(kept, run, run / FILE))
     file = checkpoint.folder / FILE
     kept = read_as(Identity, file, checkpoint.folder) if file.is_file() else None
@@ -134,7 +135,7 @@ def saved(run: Path, checkpoint: Checkpoint | None) -> Saved | None:
         facts = facts | infer_function_facts(read_identity(run) or kept, run)
     return Saved(
         where=checkpoint.folder,
-        facts=facts | _learner_of(checkpoint),
+        facts=facts | infer_rounding_fact(kept) | _learner_of(checkpoint),
         whole=kept is not None,
         read_earlier=_date_reading(kept, run, file) if kept else None,
     )
