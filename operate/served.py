@@ -45,5 +45,5 @@ def _end_with(parent: int) -> None:
 
 def _read_access() -> Access:
     settings = json.loads(os.environ[GUARDED])
-    settings |= {name: tuple(settings[name]) for name in ("tokens", "open_paths")}
+    settings |= {name: tuple(settings[name]) for name in ("tokens", "open_paths", "open_parents")}
     return Access(**settings)

@@ -84,6 +84,8 @@ class Access:
     """A request needs one of these bearer tokens. Empty: no token is needed."""
     open_paths: tuple[str, ...] = ()
     """Paths that need no token."""
+    open_parents: tuple[str, ...] = ()
+    """Paths whose direct children need no token: /runs opens /runs/NAME, and nothing below that."""
     check_origin: bool = True
     """Refuse requests from pages of other sites. False: the service has its own rules for them, and answers a browser's
     preflight request (OPTIONS), which has no token."""
@@ -107,10 +109,13 @@ class Access:
             # Reading too: a service may let every page read its answers, as vLLM does unless told otherwise.
             if self.check_origin and not all(self._is_own(origin, hosts[0]) for origin in origins):
                 return Refusal(status=403, reason=f"pages of other sites may not use this server{_PROXY}")
-        free = path in self.open_paths or (method == "OPTIONS" and not self.check_origin)
+        free = self.is_open(path) or (method == "OPTIONS" and not self.check_origin)
         if self.tokens and not free and not self.knows(authorizations):
             return Refusal(status=401, reason="a bearer token is needed")
         return None
+
+    def is_open(self, path: str) -> bool:
+        return path in self.open_paths or path.rpartition("/")[0] in self.open_parents
 
     def _is_own(self, origin: str, host: str) -> bool:
         parts = _ORIGIN.fullmatch(origin.strip())

@@ -76,12 +76,13 @@ def render(
     package: Packages = SHARED,
     scripts: Sequence[str] = (),
     live: bool = False,
+    frames: bool = False,
     **values: Any,
 ) -> str:
     """A complete page from a template that extends page.html.j2.
 
     `scripts` are files next to the templates, run in this order. A page with charts needs chart.js. `live`: the page
-    may request more data from its server.
+    may request more data from its server. `frames`: it may show documents of its server in frames.
     """
     environment = templates(package)
     script = "".join(_text(environment, name) for name in scripts)
@@ -91,7 +92,7 @@ def render(
         title=title,
         style=Markup(_text(environment, "page.css")),
         script=Markup(script),
-        policy=Markup(_policy(script, live)),
+        policy=Markup(_policy(script, live, frames)),
         **values,
     )
 
@@ -102,11 +103,13 @@ def picture(charts: Sequence[Drawn], *, title: str, note: str, columns: int = 1,
     return template.render(charts=charts, title=title, note=note, columns=columns, named=named)
 
 
-def _policy(script: str, live: bool) -> str:
+def _policy(script: str, live: bool, frames: bool) -> str:
     """The content-security policy that allows exactly this inline script, and inline styles."""
     digest = base64.b64encode(hashlib.sha256(script.encode()).digest()).decode()
     admitted = f"'sha256-{digest}'" if script else "'none'"
     asks = "connect-src 'self'; img-src data:; " if live else ""
+    if frames:
+        asks += "frame-src 'self'; "
     return (
         f"default-src 'none'; {asks}style-src 'unsafe-inline'; script-src {admitted}; base-uri 'none'; "
         "form-action 'none'"

@@ -137,6 +137,13 @@ def test_every_path_but_the_open_ones_is_behind_the_token() -> None:
     assert status(asked, hosts=["rewards.example"], authorizations=[b"Bearer secret"]) is None
 
 
+def test_an_open_parent_opens_its_children_and_nothing_else() -> None:
+    asked = Access(host="0.0.0.0", port=8400, tokens=("secret",), open_parents=("/runs",))
+    assert status(asked, path="/runs/mine") is None
+    for path in ("/", "/runs", "/runs/mine/", "/runs/mine/files", "/runs/../api/jobs", "/api/runs/mine", "/runs2/a"):
+        assert status(asked, path=path) == 401
+
+
 @pytest.mark.parametrize("host", ["reports.example", "127.0.0.1:8400"], ids=["Caddy", "nginx"])
 def test_behind_a_tls_proxy_the_key_decides_and_without_one_nothing_is_answered(host: str) -> None:
     passed_on = {"hosts": [host], "origins": ["https://reports.example"]}

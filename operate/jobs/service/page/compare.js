@@ -1,0 +1,101 @@
+// The runs that are chosen for comparison, and their data. A run keeps its colour for as long as it is chosen.
+const COLOURS = Array.from({ length: 10 }, (_, index) => `c${index}`);
+const FIRST_CHOICE = 3;
+// A job with logging.progress=off shows no step, so the metrics of a running job are also read after this time.
+const STALE_MS = 15_000;
+// Only the rows of a run without GRPO have this key in metrics.jsonl.
+const SFT_ALONE = "sft/steps";
+const compared = new Map();
+
+function readChoice() {
+  const chosen = splitList(place.compare).slice(0, COLOURS.length);
+  for (const run of compared.keys()) {
+    if (!chosen.includes(run)) compared.delete(run);
+  }
+  for (const run of chosen.filter((one) => !compared.has(one))) {
+    const taken = [...compared.values()].map((other) => other.colour);
+    const colour = COLOURS.find((one) => !taken.includes(one));
+    const data = { rows: [], sftRows: [], settings: {}, problem: "" };
+    compared.set(run, { name: run, colour, ...data, stamp: null, readAt: 0, latestReading: 0 });
+  }
+  drawRows();
+  drawComparison();
+}
+
+function changeChoice(runs) {
+  changePlace({ compare: runs.join() });
+  readChoice();
+  attempt(refreshComparison);
+}
+
+function chooseRun(run, isChosen) {
+  const others = [...compared.keys()].filter((other) => other !== run);
+  if (isChosen && others.length === COLOURS.length) {
+    toast(`At most ${COLOURS.length} runs can be compared.`);
+    return drawRows();
+  }
+  changeChoice(isChosen ? [...others, run] : others);
+}
+
+// A first visit shows the curves of the trainings at the top of the list.
+function chooseFirstRuns() {
+  const begun = listedJobs.filter((job) => job.kind === "training" && job.step !== null);
+  if (begun.length) changeChoice([...new Set(begun.map(runOf))].slice(0, FIRST_CHOICE));
+}
+
+function makeChip([run, { colour }]) {
+  const open = make("button", { className: "plain", onclick: () => openDetails({ run }) }, run);
+  const onclick = () => chooseRun(run, false);
+  const remove = make("button", { className: "plain remove", ariaLabel: `Remove ${run}`, onclick }, "×");
+  return make("li", {}, make("span", { className: `key ${colour}` }), open, remove);
+}
+
+function drawComparison() {
+  byId("nothing-chosen").hidden = compared.size > 0;
+  byId("compared").hidden = byId("clear").hidden = compared.size === 0;
+  const colours = [...compared].map(([run, { colour }]) => [run, colour]);
+  redraw(byId("chosen"), colours, () => [...compared].map(makeChip));
+  drawCharts();
+  drawDifferences();
+}
+
+async function readRun(name, keys) {
+  const readRows = async (stage) => (await request(`${runRoute(name)}/metrics`, { query: { stage, keys } })).rows;
+  const [rows, sftRows, { settings }] = await Promise.all([
+    readRows("grpo"),
+    readRows("sft"),
+    request(`${runRoute(name)}/settings`),
+  ]);
+  const isSftAlone = rows.some((row) => SFT_ALONE in row);
+  return isSftAlone ? { rows: [], sftRows: rows, settings } : { rows, sftRows, settings };
+}
+
+// Reads a run's files only if its job has moved on, so that ended runs cost nothing.
+async function refreshRun(run) {
+  const job = await findNewestJob(run.name);
+  const keys = [...new Set([...listCharts().map(metricOf), ...SERIES_KEYS, SFT_ALONE])];
+  const stamp = JSON.stringify([keys, job.id, job.state, job.stage, job.step, job.validation_accuracy, job.ended_s]);
+  const isStale = job.state === "running" && Date.now() - run.readAt > STALE_MS;
+  if (stamp === run.stamp && !isStale) return;
+  const reading = ++run.latestReading;
+  const data = await readRun(run.name, keys);
+  if (reading !== run.latestReading) return;
+  Object.assign(run, data, { problem: "", stamp, readAt: Date.now() });
+  drawComparison();
+}
+
+// A run that cannot be read says why, and the others are still drawn.
+async function refreshComparison() {
+  const refresh = (run) =>
+    attempt(
+      () => refreshRun(run),
+      (problem, status) => {
+        if (status === 0) return;
+        Object.assign(run, { problem, stamp: "" });
+        drawComparison();
+      },
+    );
+  await Promise.all([...compared.values()].map(refresh));
+}
+
+byId("clear").onclick = () => changeChoice([]);
