@@ -1,24 +1,25 @@
 """Runs the checks of releases in one process: python -m tests.lanes.releases CHECK ...
 
 Most of a check's time goes into imports and into Hydra, for nearly the same command lines as in the other checks. Each
-starts with the same working directory, environment variables and import path. One that fails stops no other.
+starts with the same working directory, environment variables, import path and temporary folder. One that fails stops
+no other.
 """
 
 import gc
 import os
 import runpy
 import sys
+import tempfile
 import traceback
 from collections.abc import Iterator, Sequence
 from contextlib import chdir, contextmanager
 from importlib import import_module
 from pathlib import Path
-from tempfile import TemporaryDirectory
 
 
 @contextmanager
 def _restore_process() -> Iterator[None]:
-    variables, path = dict(os.environ), list(sys.path)
+    variables, path, temporary = dict(os.environ), list(sys.path), tempfile.tempdir
     try:
         with chdir(Path.cwd()):
             yield
@@ -27,6 +28,7 @@ def _restore_process() -> Iterator[None]:
         os.environ.clear()
         os.environ.update(variables)
         sys.path[:] = path
+        tempfile.tempdir = temporary
 
 
 def run_check(check: Path) -> bool:
@@ -46,7 +48,7 @@ def run_check(check: Path) -> bool:
 
 def main(checks: Sequence[Path]) -> int:
     # Merged weights in the user's cache would hide a change. The hub reads this variable once, at its import.
-    with TemporaryDirectory(prefix="assets-") as assets:
+    with tempfile.TemporaryDirectory(prefix="assets-") as assets:
         os.environ["HF_ASSETS_CACHE"] = assets
         import_module("huggingface_hub.constants")
         failed = [check.parent.name for check in checks if not run_check(check)]

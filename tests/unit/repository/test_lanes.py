@@ -61,8 +61,9 @@ def test_the_slow_tests_have_a_job():
 
 @pytest.mark.parametrize(("ending", "code"), [("sys.exit(0)", 0), ("sys.exit(True)", 1), ("1 / 0", 1)])
 def test_every_release_is_checked_from_the_same_start(tmp_path, monkeypatch, ending, code):
-    shows = "import os, sys; print(sys.argv[1:], os.getcwd(), 'LEFT_BEHIND' in os.environ)"
-    untidy = f"{shows}; os.chdir('/'); os.environ['LEFT_BEHIND'] = '1'; {ending}"
+    shows = "import os, sys, tempfile; print(sys.argv[1:], os.getcwd(), 'LEFT_BEHIND' in os.environ)"
+    shows += "; tempfile.TemporaryFile().close()"
+    untidy = f"{shows}; os.chdir('/'); os.environ['LEFT_BEHIND'] = '1'; tempfile.tempdir = 'gone'; {ending}"
     write(tmp_path, {"63f86c71/check.py": "", "early/check.py": untidy, "later/check.py": shows, "README.md": ""})
     monkeypatch.setattr(parts, "RELEASES", tmp_path)
     resuming, job = list_jobs(["releases"], lanes=2)
