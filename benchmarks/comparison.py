@@ -19,6 +19,8 @@ from types import UnionType
 from typing import Any, ClassVar
 
 from benchmarks.carriers import BenchmarkError
+from records.bucket.addresses import open_run
+from records.bucket.reading import copy_results
 from records.statistics.intervals import Interval, clustered_difference, clustered_share, mean_interval
 from records.statistics.significance import holm, mcnemar, paired_difference, randomisation
 from rewards.cases import load_json
@@ -169,8 +171,9 @@ class Comparison:
 
 
 def read_run(folder: str) -> Run:
-    """Reads a run. Raises BenchmarkError when the folder has no finished run."""
-    path = Path(folder)
+    """Reads a run. Raises BenchmarkError when the folder has no finished run, and QuorumError for an address."""
+    remote = open_run(folder)
+    path = Path(folder) if remote is None else copy_results(remote, "scores.json", "verdicts.jsonl")
     try:
         scores = load_json((path / "scores.json").read_bytes())
         lines = (path / "verdicts.jsonl").read_bytes().split(b"\n")

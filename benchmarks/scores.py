@@ -1,6 +1,7 @@
 """scores.json: totals, scores by level, sampling metrics, voters, errors and cost. Also the summary in the terminal."""
 
 import re
+import shlex
 import sys
 from collections import Counter
 from collections.abc import Sequence
@@ -13,6 +14,7 @@ from benchmarks.carriers import Predictions, ScoredQuestion, Table
 from benchmarks.generation.incomplete import count_incomplete, describe_incomplete
 from benchmarks.repair.figures import describe_repair
 from conf.terminal import aligned, visible
+from records.bucket.addresses import find_own_address
 from records.statistics.intervals import clustered_share, mean_interval
 from records.statistics.sampling import mean_at_n, pass_at, recall_at
 
@@ -146,5 +148,7 @@ def show(summary: Summary, metrics: Sequence[str], output: Path, tables: Sequenc
         lines += ["", title, *aligned([columns, *rows], right=range(1, len(columns))), ""]
     if main := summary["totals"][metrics[0]]:
         lines.append(f"score: {100 * main['mean']:.2f} % ({metrics[0]})")  # operate/jobs/progress.py reads this line
-    lines.append(f"{summary['seconds']['all']:.1f} s; {output / 'report.html'}")
+    address = find_own_address(output)
+    report = output / "report.html" if address is None else shlex.join(["quorum", "report", address])
+    lines.append(f"{summary['seconds']['all']:.1f} s; {report}")
     sys.stdout.writelines(f"{visible(line)}\n" for line in lines)

@@ -22,8 +22,8 @@ def _model(to: ArgumentParser) -> None:
         "run",
         metavar="RUN",
         nargs="?",
-        help="a project, a run, an export, a name on the hub, or an endpoint's URL (default: the model that comes with "
-        "Quorum)",
+        help="a project, a run or its address, an export, a name on the hub, or an endpoint's URL (default: the model "
+        "that comes with Quorum)",
     )
     add_checkpoint(to)
     to.add_argument("--name", help="the model of an endpoint that has several")

@@ -55,11 +55,12 @@ class Answering:
         from operate.ask.asker import Question
         from operate.ask.databases import as_df, check_database
         from operate.ask.project import find_database
+        from records.bucket.database import fetch_database
         from selection.answer import NoAnswer as Unanswered
 
         if database is None and self._model.project is None:
             raise ConfigError("give either db=FILE or table=FILE")
-        database = database or find_database(str(self._model.project))
+        database = fetch_database(database or find_database(str(self._model.project)))
         if is_table:
             if database not in self._tables:
                 self._tables[database] = self._opened.enter_context(as_df(database))

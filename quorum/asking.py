@@ -16,6 +16,8 @@ from quorum._settings import plain_value, working_directory
 from quorum.results import Answer, NoAnswer, Run
 
 Place: TypeAlias = str | os.PathLike[str]
+_REMOTE = (*SERVERS, "s3://", "http://", "https://")
+"""How a database begins that is no path on this machine."""
 
 
 class Model:
@@ -41,7 +43,7 @@ class Model:
         call then starts another process.
 
         Args:
-            db: a database file, postgres:NAME or mysql:NAME. It is only read. None: that of the project.
+            db: a database file or its address, postgres:NAME or mysql:NAME. It is only read. None: the project's.
             table: instead of `db`, one table as CSV, TSV, xlsx or Parquet. Queries call it df.
             evidence: knowledge that the question needs.
             n: samples that vote; 1 is the greedy answer. None: the model's likeliest replies.
@@ -57,7 +59,7 @@ class Model:
         if repair not in (None, True, False):
             raise ConfigError("repair must be True or False")
         refuse_server_address(place or "")
-        database = None if place is None else Path(place) if place.startswith(SERVERS) else working_directory() / place
+        database = None if place is None else Path(place) if place.startswith(_REMOTE) else working_directory() / place
         texts = plain_value(question, "question"), plain_value(evidence, "evidence")
         answer: Answer | NoAnswer = self._holder.call("ask", *texts, database, table is not None, n, repair)
         if isinstance(answer, NoAnswer):
@@ -111,8 +113,8 @@ def load(
     """Opens a model for questions, with the prompt and the sampling that it carries. Raises QuorumError.
 
     Args:
-        model: a project, a run or its folder, an exported folder, a name on the hub, or the URL of an endpoint. The
-            default is two models that come with Quorum, and have not learned your database.
+        model: a project, a run or its folder or address, an exported folder, a name on the hub, or the URL of an
+            endpoint. The default is two models that come with Quorum, and have not learned your database.
         checkpoint: of a run: "last", "best" or a step. None: the best, or the last if none was evaluated.
         name: the model of an endpoint that has several.
         server: the address of a `quorum serve` with this model, which then samples instead of an engine here.

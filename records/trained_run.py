@@ -1,11 +1,12 @@
 """Opens a training run for use: its configuration, one of its checkpoints, and the evaluation of that checkpoint."""
 
+import os
 from dataclasses import dataclass
 from pathlib import Path
 
-from conf.buckets import bucket_key
 from conf.errors import QuorumError
 from conf.paths import split_checkpoint
+from records.bucket.addresses import open_run
 from records.bucket.reading import copy_policy, copy_run
 from records.checkpoint import check_newest, check_whole, step_of
 from records.files import Json, RecordsDamaged, read_rows
@@ -46,8 +47,8 @@ class TrainedRun:
 def trained_run(run: Path, which: str | None = "last") -> TrainedRun:
     """`which` is "last", "best" (highest greedy accuracy of the evaluated ones) or a step; `run` may end in @ and one
     of these. None takes what model.path=RUN means: the best, or the last if none was evaluated. Raises
-    NotUsable, and CheckpointInvalid for a checkpoint with damaged files. A run in a bucket is copied to this machine.
-    A project stands for its current model.
+    NotUsable, and CheckpointInvalid for a checkpoint with damaged files. A run in a bucket or on the trainer service
+    is copied to this machine. A project stands for its current model.
     """
     run, named = split_checkpoint(run)
     if named is not None and which not in ("last", None):
@@ -57,14 +58,22 @@ def trained_run(run: Path, which: str | None = "last") -> TrainedRun:
             raise NotUsable(f"{run} is a project, which means its current model: a checkpoint needs a run")
         current = current_version(run)
         run, named = current.run, str(current.step)
-    key = bucket_key(run)
-    if key is not None:
-        run = copy_run(key)
+    remote = open_run(run)
+    if remote is not None:
+        run = copy_run(remote)
+    if not os.path.lexists(run):
+        raise NotUsable(f"{run} is no run folder: it does not exist")
     if not (run / CONFIG).is_file() and not checkpoints(run):
         refuse_only_checkpoints(run)
-    config, chosen = run_config(run), choose_checkpoint(run, which if named is None else named)
-    if key is not None:
-        copy_policy(key, chosen)
+    config = run_config(run)
+    try:
+        chosen = choose_checkpoint(run, which if named is None else named)
+    except NotUsable as error:
+        if remote is None:
+            raise
+        raise NotUsable(str(error).replace(str(run), remote.address)) from error
+    if remote is not None:
+        copy_policy(remote, chosen)
     check_whole(chosen)
     return TrainedRun(folder=run, config=config, checkpoint=chosen)
 

@@ -1,17 +1,21 @@
 """The last lines of a training: what it reached, and a command that asks its model a question."""
 
+import os
 import shlex
 import shutil
 import sys
-from collections.abc import Collection, Iterable, Iterator
+from collections.abc import Collection, Iterable, Iterator, Sequence
 from dataclasses import replace
 from pathlib import Path
 
 from conf.output import replace_file
-from conf.server_address import SERVERS
+from conf.web.run_address import make_plain
+from records.bucket.addresses import find_own_address
 from records.comparable import split_series
+from records.index.register import JOB_ID
 from records.report.curves import Rows, merged
 from rewards.carriers import SqlTask
+from trainer.example_database import is_small, share_database
 
 GREEDY, VOTE, RECALL = "eval/greedy_ex", "eval/vote_ex", "eval/recall_at_n"
 LABELS = {GREEDY: "greedy accuracy", VOTE: "vote of {n}", RECALL: "recall@{n}"}
@@ -48,6 +52,36 @@ def _describe_scores(rows: Rows, key: str, kept_step: int | None, stage: str) ->
     return f"{label}{questions}: {', '.join(values)}"
 
 
+def name_report(run: Path, report: Path) -> str:
+    """The path, or for a run with an address a command that brings the report to the reader's machine."""
+    address = find_own_address(run)
+    return str(report) if address is None else shlex.join([find_program(is_remote=True), "report", address])
+
+
+def name_curve(run: Path, curve: Path) -> str:
+    """Like `name_report`."""
+    if find_own_address(run) is None:
+        return str(curve)
+    return f"{name_report(run, curve)} --picture {make_plain(run.name)}.svg"
+
+
+def suggest_question(run: Path, tasks: Sequence[SqlTask], solved: Collection[str], *, is_demo: bool) -> str | None:
+    """The line with a command that asks the run's model; None if no question suits. Raises QuorumError and OSError."""
+    address, example = find_own_address(run), choose_example(tasks, solved)
+    if example is None:
+        return None
+    if is_demo:  # its small databases lie deep in a cache
+        example = copy_database(example, run)
+    if address is None:
+        return f"ask the model: {write_ask_command(run, example, find_program())}"
+    if not is_small(example.databases[0]):
+        small = set(filter(is_small, {task.databases[0] for task in tasks if task.databases}))
+        example = choose_example((task for task in tasks if small.intersection(task.databases[:1])), solved) or example
+    shared, name = share_database(example.databases[0], run, address), Path(example.databases[0]).name
+    command = write_ask_command(address, replace(example, databases=(shared or name,)), find_program(is_remote=True))
+    return f"ask the model: {command}" if shared else f"ask the model, beside your own copy of {name}: {command}"
+
+
 def choose_example(tasks: Iterable[SqlTask], solved: Collection[str]) -> SqlTask | None:
     """Returns the shortest validation question among the ids in `solved`, or else the shortest question of all.
 
@@ -67,12 +101,14 @@ def copy_database(task: SqlTask, run: Path) -> SqlTask:
     return replace(task, databases=(str(copy),))
 
 
-def write_ask_command(run: Path, task: SqlTask, program: str = "quorum") -> str:
-    """A shell command for the working directory that asks the run's model the task's question."""
+def write_ask_command(run: Path | str, task: SqlTask, program: str = "quorum") -> str:
+    """A shell command for the working directory that asks the run's model the task's question. `run` is a folder, or
+    an address.
+    """
     database = task.databases[0]
-    if not database.startswith(SERVERS):
+    if os.path.isabs(database):
         database = shorten_path(Path(database))
-    words = [program, "ask", shorten_path(run)]
+    words = [program, "ask", shorten_path(run) if isinstance(run, Path) else run]
     # After a space, a question that begins with a hyphen is no option.
     question = " ".join(task.question.split())
     words.append(f" {question}" if question.startswith("-") else question)
@@ -82,8 +118,10 @@ def write_ask_command(run: Path, task: SqlTask, program: str = "quorum") -> str:
     return shlex.join(words)
 
 
-def find_program() -> str:
+def find_program(*, is_remote: bool = False) -> str:
     """How the user's shell finds this installation's `quorum`. `make` does not put it on the PATH."""
+    if os.environ.get(JOB_ID) and is_remote:  # the user's shell is on another machine
+        return "quorum"
     script = Path(sys.executable).with_name("quorum")
     if not script.is_file() or shutil.which("quorum") == str(script):
         return "quorum"

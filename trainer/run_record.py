@@ -43,7 +43,7 @@ from trainer.pace import advise_sft
 from trainer.prepared.late import LateCheck
 from trainer.prepared.sample import MANY
 from trainer.recipe_rate import write_recipe_rate
-from trainer.result import choose_example, copy_database, describe_result, find_program, write_ask_command
+from trainer.result import describe_result, name_curve, name_report, suggest_question
 from trainer.sft.begun import BegunStage
 
 logger = logging.getLogger(__name__)
@@ -208,9 +208,9 @@ class RunRecord:
                 if advice := advise_sft(self._config, self._folder.path):
                     logger.info(advice)
             self._folder.finish(summary)
-            logger.info(f"report: {write_report(self._folder.path)}")
+            logger.info(f"report: {name_report(self._folder.path, write_report(self._folder.path))}")
             if curve := write_curve(self._folder.path):
-                logger.info(f"learning curve: {curve}")
+                logger.info(f"learning curve: {name_curve(self._folder.path, curve)}")
             self._entry.end(summary)
             if status == "finished":
                 self._log_result(rows, sft_rows)
@@ -241,13 +241,10 @@ class RunRecord:
         path = self._folder.path
         answers = read_answers(path, step_of(best)) if best else None
         dropped = {entry.id for entry in self._dropped}
-        kept = (task for task in self._examples if task.id not in dropped)
-        example = choose_example(kept, set(answers.right if answers else ()))
-        if example is None:
-            return
-        if self._config.data.type == "demo":  # its small databases lie deep in a cache
-            example = copy_database(example, path)
-        logger.info(f"ask the model: {write_ask_command(path, example, find_program())}")
+        kept = [task for task in self._examples if task.id not in dropped]
+        solved = set(answers.right if answers else ())
+        if line := suggest_question(path, kept, solved, is_demo=self._config.data.type == "demo"):
+            logger.info(line)
 
     def _conclusion(self, steps: int) -> str | None:
         """What GRPO added, for the checkpoint that the run's folder stands for. With a look-up, first how many answers

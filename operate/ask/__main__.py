@@ -43,6 +43,7 @@ from operate.ask.model import AskedModel, choose_source, open_named
 from operate.ask.output import FORMATS, AnswerOutput, ResultIncomplete, format_lines, format_rows
 from operate.ask.project import find_database
 from operate.ask.trial import Trial, list_offer
+from records.bucket.database import fetch_database
 from records.files import Json
 from selection.answer import AMENDED, FROM_LOOKUP, NoAnswer, VotedAnswer
 from selection.confidence.trust import Trust
@@ -259,7 +260,8 @@ def main() -> int:
     _check_arguments(arguments)
     if not arguments.db and not arguments.table:
         arguments.db = find_database(arguments.run)
-    with terminable(), as_df(arguments.table) if arguments.table else nullcontext(arguments.db) as arguments.db:
+    database = fetch_database(arguments.table or arguments.db)
+    with terminable(), as_df(database) if arguments.table else nullcontext(database) as arguments.db:
         return _answer(arguments)
 
 

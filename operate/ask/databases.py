@@ -13,6 +13,7 @@ from conf.events import showing_file_notes
 from conf.paths import plain_path
 from conf.terminal import say
 from operate.ask.project import find_database
+from records.bucket.database import fetch_database
 from rewards.sql.dialect import dialect_named
 from rewards.sql.files import TABLE_SUFFIXES, describe_absence, engine_of, is_table_set, on_server
 from rewards.sql.keys import Key, infer_set_keys
@@ -63,8 +64,9 @@ def name_databases(words: Sequence[str], project: str | None = None) -> dict[str
         name, file = (named[1], named[2]) if named else (Path(os.path.abspath(word)).stem.rpartition(":")[2], word)
         if name in found:
             raise QuorumError(f"--db {word}: two databases are called {name}; name each, as in --db NAME=FILE")
-        check_database(Path(plain_path(file)))
-        found[name] = Path(locate_database(Path(plain_path(file))))
+        database = fetch_database(Path(plain_path(file)))
+        check_database(database)
+        found[name] = Path(locate_database(database))
     return found
 
 

@@ -24,6 +24,7 @@ from conf.terminal import say
 from operate.ask.endpoint import open_endpoint, read_fallback
 from operate.ask.project import find_named_project, read_project_data
 from operate.ask.verified import read_own_data
+from records.bucket.addresses import is_run_on_service
 from records.carried import CARRIED, Carried, carried_by_run, find_checkpoint, find_run, read_carried
 from records.index.collect import checkpoints
 from records.model_folder import has_been_opened, model_folder, needs_download, whole_model
@@ -146,7 +147,8 @@ def open_model(
         first = open_model(ANSWERING, checkpoint, name, served=served, timeout=timeout, fallback=fallback)
         return first if served else replace(first, partner=_open_partner(PARTNERS[source]))
     larger = read_fallback(fallback) if fallback else None
-    hosted = source.startswith(("http://", "https://"))
+    # Only an endpoint has several models, so with a name any URL is one.
+    hosted = source.startswith(("http://", "https://")) and (name is not None or not is_run_on_service(source))
     if name is not None and not hosted:
         raise NotUsable(f"a name chooses among the models of an endpoint, and {source} is no http:// or https:// URL")
     if not hosted and (project := find_named_project(source)) is not None:

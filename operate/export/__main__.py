@@ -5,6 +5,7 @@ RUN may also be a model that ships with Quorum, or the folder of a model or an a
 Examples:
   quorum export runs/quickstart --to my-model
   quorum export runs/quickstart --to my-model --checkpoint last
+  quorum export http://HEAD:8266/runs/mine --to my-model
   quorum export smollm2_135m_sql_business --to shipped
   quorum export runs/with_lora --to my-adapter --adapter
   quorum export runs/shop --to my-model --gguf q8_0 --push-to-hub me/my-model
@@ -16,17 +17,18 @@ from argparse import Namespace
 from conf.arguments import parser
 from conf.events import Lines, listening
 from conf.terminal import say, tell_errors
-from operate.export.folder import ExportFailed, export
+from operate.export.folder import ExportFailed
 from operate.export.hub import check_push, push_folder
+from operate.export.of_run import export_run
 from operate.export.without_run import export_model, is_model_without_run
-from records.trained_run import trained_run
 
 
 def _export(arguments: Namespace) -> str:
     """Writes the folder, and returns what it holds. Raises QuorumError."""
     if not is_model_without_run(arguments.run):
-        chosen = trained_run(arguments.run, arguments.checkpoint)
-        export(chosen, arguments.to, gguf=arguments.gguf, adapter=arguments.adapter)
+        chosen = export_run(
+            arguments.run, arguments.to, checkpoint=arguments.checkpoint, gguf=arguments.gguf, adapter=arguments.adapter
+        )
         return f"the {'adapters' if arguments.adapter else 'policy'} of step {chosen.step}"
     if arguments.adapter or arguments.checkpoint is not None:
         option = "--adapter" if arguments.adapter else "--checkpoint"

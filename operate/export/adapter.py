@@ -63,7 +63,7 @@ def find_adapters(run: TrainedRun) -> Adapters:
         base = _find_start(run)
     else:
         raise NoAdapters(
-            f"{run.checkpoint} has only merged weights here, as a checkpoint of step 0 or one from a bucket has: "
+            f"{run.checkpoint} has only merged weights here, as a checkpoint of step 0 or a fetched one has: "
             "export it without --adapter"
         )
     name, revision = _name_base(run, base)

@@ -29,10 +29,9 @@ from records.checkpoint import MERGED, POLICY
 from records.files import Json, RecordsDamaged, read_rows
 from records.heldout import read_answers
 from records.index.collect import BEST
-from records.index.register import index_path
+from records.index.own_row import find_row
 from records.model_folder import whole_model
 from records.run_folder import SFT_METRICS
-from records.run_index import RunIndex, RunRow
 from records.run_settings import RunSettings
 from records.statistics.intervals import share_interval
 from records.trained_run import TrainedRun
@@ -193,7 +192,7 @@ def export(run: TrainedRun, folder: Path, *, gguf: str | None = None, adapter: b
     whole weights. Raises QuorumError.
     """
     adapters = find_adapters(run) if adapter else None
-    row = _row(run)
+    row = find_row(run.folder)
     code = row.code if row else "unknown"
     data = (
         {name: f"{split['tasks']} tasks, digest {split['sha256']}" for name, split in row.data.items()} if row else {}
@@ -217,11 +216,15 @@ def export(run: TrainedRun, folder: Path, *, gguf: str | None = None, adapter: b
     return folder
 
 
+def refuse_existing(folder: Path) -> None:
+    if folder.exists():
+        raise ExportFailed(f"{folder} exists: choose another folder")
+
+
 @contextmanager
 def write_export(folder: Path, source: Path) -> Iterator[Path]:
     """Yields a hidden folder that becomes `folder` when it is complete. Raises ExportFailed."""
-    if folder.exists():
-        raise ExportFailed(f"{folder} exists: choose another folder")
+    refuse_existing(folder)
     try:
         with write_folder(folder) as hidden:
             yield hidden
@@ -279,10 +282,3 @@ def _carry_settings(run: TrainedRun, folder: Path) -> None:
     except RecordsDamaged as error:
         (folder / CARRIED).unlink(missing_ok=True)
         say(f"the export gets no {CARRIED}, so it does not carry its prompt: {error}")
-
-
-def _row(run: TrainedRun) -> RunRow | None:
-    """The run's row in the index; None for a run that is not listed."""
-    index = index_path(str(run.folder.parent), run.config.index)
-    folder = str(run.folder.resolve())
-    return next((row for row in RunIndex(index).rows() if row.folder == folder), None)

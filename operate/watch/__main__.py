@@ -3,6 +3,7 @@
 Examples:
   quorum watch runs/quickstart
   quorum watch runs/quickstart --web
+  quorum watch http://HEAD:8266/runs/mine
 """
 
 import sys
@@ -14,7 +15,7 @@ from conf.terminal import tell_errors
 from operate.watch.live import LiveRun
 from operate.watch.terminal import follow
 from operate.watch.web import WatchServer
-from records.bucket.reading import following
+from records.bucket.following import following
 
 
 @tell_errors

@@ -1,8 +1,12 @@
 """Follows a run folder as it grows. Only new bytes are read."""
 
+import os
 from collections import deque
+from dataclasses import replace
 from pathlib import Path
 
+from records.bucket.following import read_last_activity
+from records.bucket.source import Activity
 from records.events import EVENTS
 from records.files import Json, parse_row
 from records.report.run_page import RunView, require_run, view_of
@@ -34,7 +38,7 @@ class RowTail:
         except FileNotFoundError:
             return False, []
         with file:
-            status = self._path.stat()
+            status = os.fstat(file.fileno())
             again = status.st_ino != self._file_id or status.st_size < self._offset
             if again:
                 self._file_id, self._offset, self._line = status.st_ino, 0, 0
@@ -65,6 +69,7 @@ class LiveRun:
 
     def refresh(self) -> RunView:
         """Reads what is new and returns the present state of the run. Raises RecordsDamaged."""
+        activity = read_last_activity(self.path)  # first: once it has ended, the copy has all rows
         again, rows = self._metrics.read()
         self.rows = rows if again else [*self.rows, *rows]
         again, events = self._events.read()
@@ -75,4 +80,14 @@ class LiveRun:
             self._groups = 0
         self._newest.extend(groups)
         self._groups += len(groups)
-        return view_of(self.path, self.rows, self.events, browser(list(self._newest), self._groups), live=True)
+        view = view_of(self.path, self.rows, self.events, browser(list(self._newest), self._groups), live=True)
+        return view if activity is None else _add_activity(view, activity)
+
+
+def _add_activity(view: RunView, activity: Activity) -> RunView:
+    """For the copy of a remote run: what only its job knows."""
+    if activity.waiting:
+        return replace(view, status="waiting", error="", states=(("job", activity.waiting),))
+    if not activity.has_ended:
+        return replace(view, status="running", error="")
+    return replace(view, error=view.error or activity.failure)

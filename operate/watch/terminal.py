@@ -24,6 +24,7 @@ NEWEST_EVENTS = 3
 _BARS = "▁▂▃▄▅▆▇█"
 _TRENDS = {"up": "green", "down": "red"}
 _SFT_LOSS = ("loss", "sft/loss", "{:.3f}".format)
+_ALIVE = ("waiting", "running")
 _COLOURS = {"finished": "green", "running": "blue", "failed": "red"}
 
 
@@ -106,7 +107,7 @@ def follow(live: LiveRun, console: Console) -> None:
 def _follow_on_terminal(live: LiveRun, console: Console) -> None:
     run = live.refresh()
     with Live(dashboard(run, live.rows), console=console, auto_refresh=False) as display:
-        while run.status == "running":
+        while run.status in _ALIVE:
             time.sleep(POLL_S)
             run = live.refresh()
             display.update(dashboard(run, live.rows), refresh=True)
@@ -121,6 +122,7 @@ def _sft_line(row: Json) -> str:
 def _follow_in_lines(live: LiveRun, console: Console) -> None:
     run = live.refresh()
     lines: PlainConsole | None = None
+    told: tuple[tuple[str, str], ...] = ()
     shown = of_sft = noticed = 0
     while True:
         for row in run.sft_rows[of_sft:]:
@@ -135,7 +137,10 @@ def _follow_in_lines(live: LiveRun, console: Console) -> None:
             for notice in run.notices[noticed:]:
                 lines.note(visible(notice))
             noticed = len(run.notices)
-        if run.status != "running":
+        if run.status == "waiting" and run.states != told:
+            told = run.states
+            console.print(visible(f"{run.name}: {dict(told)['job']}"), markup=False, highlight=False, soft_wrap=True)
+        if run.status not in _ALIVE:
             break
         time.sleep(POLL_S)
         run = live.refresh()

@@ -1,13 +1,18 @@
-"""Makes a folder on this machine equal to a run in a bucket. A checkpoint without its manifest is not seen."""
+"""Makes a folder on this machine equal to a remote run. A checkpoint without its manifest is not seen."""
 
 import json
 import os
+import posixpath
 import shutil
+from collections.abc import Callable, Mapping
 from dataclasses import asdict, replace
 from pathlib import Path, PurePosixPath
 
 from pydantic import TypeAdapter, ValidationError
 
+from conf.errors import QuorumError
+from conf.terminal import say
+from records.bucket.source import Source, Stamp
 from records.bucket.store import Bucket, BucketFailed, stays_inside
 from records.checkpoint import MANIFEST, STATE, Manifest, read_as
 from records.files import write_atomically
@@ -16,6 +21,8 @@ from records.run_index import RUN_ID, RunRow
 
 ROW = ".index.json"
 """The run's row of the index. SQLite cannot share a file in a bucket."""
+ANNOUNCED_BYTES = 64 * 2**20
+"""The user is told of a download that is larger."""
 
 
 def is_record(name: str) -> bool:
@@ -33,38 +40,68 @@ def records_in(folder: Path) -> list[str]:
     return sorted(filter(is_record, names))
 
 
-def whole_checkpoints(bucket: Bucket) -> list[str]:
+def whole_checkpoints(source: Source) -> list[str]:
     """The names of the checkpoints that have their manifest."""
-    paths = map(PurePosixPath, bucket.files(CHECKPOINTS))
+    paths = map(PurePosixPath, source.files(CHECKPOINTS))
     return sorted(path.parts[0] for path in paths if path.parts[1:] == (MANIFEST,))
 
 
-def download_records(bucket: Bucket, folder: Path) -> None:
-    """Everything but the checkpoints. A file is read again if its size or its time differs."""
-    there = {name: stamp for name, stamp in bucket.files().items() if is_record(name)}
+def download_records(
+    source: Source, folder: Path, *, only: Callable[[str], bool] = is_record, extend: bool = False
+) -> None:
+    """Everything but the checkpoints, or `only` some of it. With `extend`, rows are appended to the copies of the row
+    files, where these have only grown.
+    """
+    there = {name: stamp for name, stamp in source.files().items() if is_record(name)}
     (folder / CHECKPOINTS).mkdir(parents=True, exist_ok=True)
-    for name, (size, changed) in there.items():
+    for name, stamp in there.items():
         file = folder / name
-        if not file.is_file() or file.stat().st_size != size or abs(file.stat().st_mtime - changed) > 1e-3:
-            bucket.download(name, file)
-            os.utime(file, (changed, changed))
+        if not only(name) or is_copy(file, stamp):
+            continue
+        has_grown = extend and name.endswith(".jsonl") and file.is_file() and file.stat().st_size <= stamp[0]
+        try:
+            if not (has_grown and source.extend(name, file)):
+                source.download(name, file)
+        except QuorumError:
+            if name in source.files():
+                raise
+            file.unlink(missing_ok=True)  # its run has removed it meanwhile
+        else:
+            os.utime(file, (stamp[1], stamp[1]))
     for name in set(records_in(folder)) - there.keys():
         (folder / name).unlink(missing_ok=True)
 
 
-def download_manifests(bucket: Bucket, folder: Path, *, only: str = "") -> list[Path]:
-    """Gives `folder` the bucket's checkpoints, each with a manifest of its files that begin with `only`, which
+def is_copy(file: Path, stamp: Stamp) -> bool:
+    """Whether a file has the size and the time of its original."""
+    size, changed = stamp
+    return file.is_file() and file.stat().st_size == size and abs(file.stat().st_mtime - changed) <= 1e-3
+
+
+def download_changed(source: Source, stamps: Mapping[str, Stamp], folder: Path, *, below: str = "") -> None:
+    """Gives `folder` these files of the source's folder `below`, unless it has them."""
+    wanted = {name: stamp for name, stamp in stamps.items() if not is_copy(folder / name, stamp)}
+    total = sum(size for size, _ in wanted.values())
+    if total > ANNOUNCED_BYTES:
+        say(f"fetching {total / 2**20:,.0f} MiB from {source.address}")
+    for name, (_, changed) in wanted.items():
+        source.download(posixpath.join(below, name), folder / name)
+        os.utime(folder / name, (changed, changed))
+
+
+def download_manifests(source: Source, folder: Path, *, only: str = "") -> list[Path]:
+    """Gives `folder` the source's checkpoints, each with a manifest of its files that begin with `only`, which
     `download_checkpoint` fetches. Other checkpoints are removed.
     """
     found = []
-    for name in whole_checkpoints(bucket):
-        listed, state = (bucket.read(f"{CHECKPOINTS}/{name}/{file}") for file in (MANIFEST, STATE))
+    for name in whole_checkpoints(source):
+        listed, state = (source.read(f"{CHECKPOINTS}/{name}/{file}") for file in (MANIFEST, STATE))
         if listed is None or state is None:  # its run has removed it meanwhile
             continue
         try:
             manifest = TypeAdapter(Manifest).validate_json(listed, strict=True)
         except ValidationError as error:
-            raise BucketFailed(f"{bucket.address}/{CHECKPOINTS}/{name}/{MANIFEST} is damaged: remove it") from error
+            raise BucketFailed(f"{source.address}/{CHECKPOINTS}/{name}/{MANIFEST} is damaged: remove it") from error
         place = folder / CHECKPOINTS / name
         # A run that goes back writes a step again. The state has its seconds, and so tells the two apart.
         if not (place / STATE).is_file() or (place / STATE).read_bytes() != state:

@@ -1,148 +1,61 @@
-"""The files of a run on the trainer service, as a Source.
+"""A run on the trainer service, as a RemoteRun."""
 
-Guarantees: a file appears by rename, when all of it is on the disk. After a cut connection its download goes on where
-it was, also in a later command. If the file has changed on the head meanwhile, the download begins again.
-"""
-
-import fcntl
-import hashlib
-import os
-import re
-import time
-from collections.abc import Iterator
-from contextlib import contextmanager, suppress
+from dataclasses import replace
 from pathlib import Path
-from typing import BinaryIO
-from urllib.parse import quote, urlsplit
 
-import httpx
+from pydantic import TypeAdapter
 
-from conf.processes import cache_folder
-from conf.web.run_address import RunAddress
-from conf.web.service_connection import PATIENCE_S, PAUSE_S, ServiceConnection, ServiceRefused, ServiceUnavailable
-from records.bucket.source import OVERLAP_BYTES, Stamp
-from records.bucket.store import stays_inside
+from conf.web.run_address import make_plain
+from records.adapter_base import FETCHED_BASE, Base
+from records.bucket.download import download_changed
+from records.bucket.service_files import ServiceFiles
+from records.bucket.source import Activity
+from records.digests import digest_of
+from records.run_folder import CHECKPOINTS
+from records.run_index import RunRow
 
-FILE_ID = "Quorum-File-Id"
-"""The header that stays the same while a file grows, and changes when it is replaced."""
-KEPT_S = 7 * 24 * 3600
-"""How long a download that broke off can be continued."""
-_AS_STORED = {"Accept-Encoding": "identity"}
-"""Ranges count the bytes of the file, so no proxy may compress it."""
+_ENDED = ("succeeded", "failed", "stopped")
 
 
-class ServiceRun:
-    """Its methods raise ServiceUnavailable and ServiceRefused, and OSError for this machine's disk."""
+class ServiceRun(ServiceFiles):
+    @property
+    def copy(self) -> Path:
+        return self.cache / "runs" / self.name
 
-    def __init__(self, run: RunAddress) -> None:
-        self.address, self.name = str(run), run.run
-        self.route = f"/api/runs/{run.run}"
-        self.connection = ServiceConnection(run.service)
-        service = urlsplit(run.service)
-        self.cache = cache_folder("services", re.sub(r"[^\w.-]", "-", f"at-{service.netloc}{service.path}"))
-        """Where this machine keeps what it has read from the service."""
+    def read_activity(self) -> Activity:
+        listed = self.connection.get("/api/jobs", run=self.name, order="queue")["jobs"]
+        job = next((job for job in listed if job["path"] == f"/runs/{self.name}"), None)
+        if job is None:
+            return Activity(has_ended=True)
+        activity = Activity(has_ended=job["state"] in _ENDED, is_benchmark=job["kind"] == "benchmark")
+        if job["state"] in ("failed", "stopped"):
+            why = f": {job['message']}" if job["message"] else ""
+            return replace(activity, failure=f"the job {job['id']} has {job['state']}{why}")
+        if job["state"] in ("waiting", "starting"):
+            return replace(activity, waiting=f"{job['waiting'] or job['state']}, at place {job['place']} of the queue")
+        return activity
 
-    def files(self, folder: str = "", *, deep: bool = True) -> dict[str, Stamp]:
-        listed = self.connection.get(f"{self.route}/files", folder=folder)["files"]
-        start = f"{folder}/" if folder else ""
-        found = {one["path"].removeprefix(start): (one["size"], one["changed_s"]) for one in listed}
-        return {name: stamp for name, stamp in found.items() if stays_inside(name) and (deep or "/" not in name)}
+    def read_row(self) -> RunRow | None:
+        listed = self.connection.get(f"{self.route}/row")["row"]
+        row = None if listed is None else TypeAdapter(RunRow).validate_python(listed)
+        if row is not None and row.outcome == "running" and (activity := self.read_activity()).has_ended:
+            return replace(row, outcome="stopped", error=activity.failure or None)
+        return row
 
-    def read(self, name: str) -> bytes | None:
-        limit = time.monotonic() + PATIENCE_S
-        while True:
-            try:
-                with self._open(name, {}) as reply:
-                    return reply.read()
-            except ServiceRefused as error:
-                if error.status != 404:
-                    raise
-                return None
-            except ServiceUnavailable:
-                if time.monotonic() > limit:
-                    raise
-            time.sleep(PAUSE_S)
+    def digest_weights(self) -> str | None:
+        digest: str | None = self.connection.get(f"{self.route}/row")["weights"]
+        return digest
 
-    def download(self, name: str, file: Path) -> None:
-        file.parent.mkdir(parents=True, exist_ok=True)
-        with self._hold(file) as note:
-            self._forget_old_parts()
-            part = note.with_suffix(".part")
-            with part.open("ab") as target:
-                file_id = self._complete(name, target, note)
-                target.flush()
-                os.fsync(target.fileno())
-            part.replace(file)
-            note.write_text(f"\n{file_id}", encoding="utf-8")
-
-    def extend(self, name: str, file: Path) -> bool:
-        with self._hold(file) as note, file.open("r+b", buffering=0) as copy:
-            start = copy.seek(max(0, file.stat().st_size - OVERLAP_BYTES))
-            expected = copy.read()
-            try:
-                with self._open(name, {"Range": f"bytes={start}-"}) as reply:
-                    if reply.status_code != 206 or reply.headers.get(FILE_ID) != _read_note(note)[1]:
-                        return False
-                    for piece in reply.iter_raw():
-                        known, expected = expected[: len(piece)], expected[len(piece) :]
-                        if not piece.startswith(known):
-                            return False
-                        copy.write(piece[len(known) :])
-            except ServiceRefused as error:
-                if error.status != 416:
-                    raise
-                return False
-            return not expected
-
-    def _complete(self, name: str, target: BinaryIO, note: Path) -> str:
-        """Tries for as long as bytes arrive, and for PATIENCE_S after the last ones. Returns the FILE_ID."""
-        limit, reached = time.monotonic() + PATIENCE_S, target.tell()
-        while True:
-            try:
-                return self._fetch_rest(name, target, note)
-            except ServiceUnavailable as error:
-                if target.tell() > reached:
-                    limit, reached = time.monotonic() + PATIENCE_S, target.tell()
-                if time.monotonic() > limit:
-                    raise ServiceUnavailable(f"{error}; the same command goes on where {name} broke off") from error
-            time.sleep(PAUSE_S)
-
-    def _fetch_rest(self, name: str, target: BinaryIO, note: Path) -> str:
-        etag, _ = _read_note(note)
-        # The last byte is asked for again, so the range is valid also for a part that is already whole.
-        start = max(0, target.tell() - 1) if etag else 0
-        with self._open(name, {"Range": f"bytes={start}-", "If-Range": etag} if start else {}) as reply:
-            start = start if reply.status_code == 206 else 0
-            target.truncate(start)
-            target.seek(start)
-            note.write_text(reply.headers.get("ETag", ""), encoding="utf-8")
-            # httpx raises an error if the reply ends before its Content-Length.
-            target.writelines(reply.iter_raw())
-            return str(reply.headers.get(FILE_ID, ""))
-
-    @contextmanager
-    def _open(self, name: str, headers: dict[str, str]) -> Iterator[httpx.Response]:
-        with self.connection.stream("GET", f"{self.route}/files/{quote(name)}", headers=_AS_STORED | headers) as reply:
-            yield reply
-
-    @contextmanager
-    def _hold(self, file: Path) -> Iterator[Path]:
-        """Locks a copy against other commands. Yields a file of two lines: the ETag of an unfinished download, and the
-        FILE_ID of a finished one.
-        """
-        note = self.cache / "downloads" / hashlib.sha256(os.fsencode(file)).hexdigest()[:32]
-        note.parent.mkdir(parents=True, exist_ok=True)
-        with note.open("ab") as lock:
-            fcntl.flock(lock, fcntl.LOCK_EX)
-            yield note
-
-    def _forget_old_parts(self) -> None:
-        for part in self.cache.glob("downloads/*.part"):
-            with suppress(FileNotFoundError):  # another command has finished it
-                if time.time() - part.stat().st_mtime > KEPT_S:
-                    part.unlink()
-
-
-def _read_note(note: Path) -> tuple[str, str]:
-    etag, _, file_id = note.read_text(encoding="utf-8").partition("\n")
-    return etag, file_id
+    def download_base(self, checkpoint: Path, base: Base) -> None:
+        """Runs that have the same base share its copy."""
+        below = f"{CHECKPOINTS}/{checkpoint.name}/{FETCHED_BASE}"
+        stamps = self.files(below)
+        if not stamps:
+            return
+        # An export knows a model of the hub by the name of its folder.
+        name = make_plain(Path(base.relative or "").name)
+        folder = self.cache / "bases" / digest_of([base.weights, sorted(stamps.items())]) / name
+        download_changed(self, stamps, folder, below=below)
+        link = checkpoint / FETCHED_BASE
+        link.unlink(missing_ok=True)
+        link.symlink_to(folder)

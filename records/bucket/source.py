@@ -1,7 +1,11 @@
-"""A folder on another machine from which a run is read: in a bucket (store.py), or on the service (service_run.py)."""
+"""A folder on another machine from which a run is read: in a bucket, or on the trainer service."""
 
+from dataclasses import dataclass
 from pathlib import Path
 from typing import Protocol
+
+from records.adapter_base import Base
+from records.run_index import RunRow
 
 Stamp = tuple[int, float]
 """(bytes, Unix time of the last change)."""
@@ -27,3 +31,34 @@ class Source(Protocol):
         """Appends to the copy `file` what a growing file has gained. Returns False, and changes nothing, if that file
         has been written anew.
         """
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class Activity:
+    """Whether more is to come of a run."""
+
+    has_ended: bool
+    waiting: str = ""
+    """Why its job does not train yet, in words that follow "the job is"."""
+    failure: str = ""
+    """Why its job has ended without success."""
+    is_benchmark: bool = False
+
+
+class RemoteRun(Source, Protocol):
+    """A Source that holds one run."""
+
+    @property
+    def copy(self) -> Path:
+        """Where this machine keeps what it has read of the run."""
+
+    def read_activity(self) -> Activity: ...
+
+    def read_row(self) -> RunRow | None:
+        """What the run index knows of the run; None before it has begun."""
+
+    def digest_weights(self) -> str | None:
+        """A digest of the newest checkpoint; None if there is none, or if only a download could tell."""
+
+    def download_base(self, checkpoint: Path, base: Base) -> None:
+        """Fetches the model to which the adapters of a copied checkpoint belong, if it is there to be had."""

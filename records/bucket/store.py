@@ -11,6 +11,7 @@ from conf.buckets import endpoint
 from conf.errors import QuorumError, first_line
 from conf.output import replace_file
 from conf.web.address import keep_from_proxy
+from records.bucket.source import OVERLAP_BYTES, Stamp
 
 CHUNK_BYTES = 8 * 2**20
 CONNECT_S, SILENCE_S = 10.0, 60.0
@@ -40,7 +41,7 @@ class Bucket:
                 allow_delayed_open=True,  # one request for a small object, in place of three
             )
 
-    def files(self, folder: str = "", *, deep: bool = True) -> dict[str, tuple[int, float]]:
+    def files(self, folder: str = "", *, deep: bool = True) -> dict[str, Stamp]:
         """The objects below a folder, by their names in it: (bytes, Unix time of the last change)."""
         from pyarrow import fs
 
@@ -70,6 +71,19 @@ class Bucket:
             file.parent.mkdir(parents=True, exist_ok=True)
             with self._input(name) as stream, replace_file(file) as target:
                 shutil.copyfileobj(stream, target, CHUNK_BYTES)
+
+    def extend(self, name: str, file: Path) -> bool:
+        """Appends what the object has beyond `file`, if it has the end of `file` at the same place."""
+        with self._asking(name), self._files.open_input_file(self._path(name)) as stream, file.open("r+b") as copy:
+            start = copy.seek(max(0, file.stat().st_size - OVERLAP_BYTES))
+            end = copy.read()
+            if stream.size() <= copy.tell():
+                return False
+            stream.seek(start)
+            if stream.read(len(end)) != end:
+                return False
+            shutil.copyfileobj(stream, copy, CHUNK_BYTES)
+        return True
 
     def write(self, name: str, content: bytes | BinaryIO) -> None:
         with self._asking(name), self._files.open_output_stream(self._path(name), compression=None) as stream:

@@ -4,6 +4,7 @@ Examples:
   quorum runs list
   quorum runs show quickstart
   quorum runs compare RUN RUN
+  quorum runs compare http://HEAD:8266/runs/mine quickstart
   quorum runs gc
 """
 
@@ -11,6 +12,7 @@ import argparse
 import sys
 import tempfile
 from collections.abc import Mapping, Sequence
+from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
@@ -19,16 +21,20 @@ from conf.buckets import bucket_key
 from conf.errors import QuorumError
 from conf.options import flat
 from conf.terminal import aligned, tell_errors, visible
-from records.bucket.reading import copy_index
+from conf.web.run_address import parse_service_address
+from records.bucket.addresses import open_run
+from records.bucket.reading import NotCopied, copy_index, copy_run, describe_absent
 from records.dependents import list_dependents
-from records.digests import WeightsUnreadable, digest_of, weights_digest
-from records.index.collect import checkpoints, collect, garbage
+from records.digests import digest_of
+from records.index.collect import collect, garbage
+from records.index.own_row import digest_newest
 from records.index.ranking import ranking
 from records.run_folder import is_open
-from records.run_index import RunIndex, RunRow
+from records.run_index import IndexUnusable, RunIndex, RunRow
 from records.versions import list_kept
 
 LISTED = ("id", "name", "outcome", "steps", "greedy", "voting", "code", "started")
+_ELSEWHERE = "name another with --index, or the run by its address"
 
 
 def state(row: RunRow) -> str:
@@ -37,7 +43,7 @@ def state(row: RunRow) -> str:
 
     On a shared disk the lock of another machine may be invisible.
     """
-    alive = bucket_key(row.folder) is not None or is_open(Path(row.folder))  # `copy_index` has asked the bucket
+    alive = "://" in row.folder or is_open(Path(row.folder))  # for an address, its source was asked
     return row.outcome if row.outcome != "running" or alive else "no longer running"
 
 
@@ -110,11 +116,8 @@ def config_digest(row: RunRow) -> str:
 
 def weights(row: RunRow) -> str | None:
     """A digest of the weights in the newest checkpoint, or "unreadable"; None without a checkpoint."""
-    policies = [folder / "policy" for folder in checkpoints(Path(row.folder))]
-    try:
-        return weights_digest(policies[-1]) if policies else None
-    except WeightsUnreadable:  # the rest is still worth reading
-        return "unreadable"
+    remote = open_run(row.folder)
+    return digest_newest(Path(row.folder)) if remote is None else remote.digest_weights()
 
 
 def _percent(value: float | None) -> str:
@@ -129,17 +132,39 @@ def _lines(table: Sequence[Sequence[str]]) -> str:
     return "".join(f"{line}\n" for line in aligned(table))
 
 
+def _find(index: RunIndex, run: str) -> RunRow:
+    """The row of an address has that address as its folder."""
+    if (service := parse_service_address(index.path)) is not None and open_run(run) is None:
+        run = f"{service}/runs/{run}"
+    if (remote := open_run(run)) is not None:
+        row = remote.read_row()
+        if row is None:
+            raise NotCopied(describe_absent(remote))
+        return replace(row, folder=remote.address)
+    if not index.path.exists():
+        raise IndexUnusable(f"the run index {index.path} does not exist, so it lists no run {run}: {_ELSEWHERE}")
+    return index.find(run)
+
+
+def _copy_records(row: RunRow) -> RunRow:
+    """The row with a folder on this machine, which has the run's evaluations."""
+    remote = open_run(row.folder)
+    return row if remote is None else replace(row, folder=str(copy_run(remote)))
+
+
 def _show(index: RunIndex, arguments: argparse.Namespace) -> str:
-    return full(index.find(arguments.run))
+    return full(_find(index, arguments.run))
 
 
 def _compare(index: RunIndex, arguments: argparse.Namespace) -> str:
-    rows = [index.find(run) for run in arguments.runs]
-    ranked = ranking(rows)
+    rows = [_find(index, run) for run in arguments.runs]
+    ranked = ranking([_copy_records(row) for row in rows])
     return "".join(f"{line}\n" for line in (*ranked, "") if ranked) + comparison(rows)
 
 
 def _list(index: RunIndex, arguments: argparse.Namespace) -> str:
+    if not index.path.exists():
+        return f"{index.path} lists no runs: it does not exist\n"
     rows = index.rows()
     return listing(rows) if rows else f"{index.path} lists no runs\n"
 
@@ -168,7 +193,10 @@ VERBS = {"list": _list, "show": _show, "compare": _compare, "diff": _compare, "g
 
 
 def _answer(arguments: argparse.Namespace) -> str:
-    key = bucket_key(arguments.index)
+    service, key = parse_service_address(arguments.index), bucket_key(arguments.index)
+    if service is not None and arguments.verb in ("list", "gc"):
+        advice = f"`quorum jobs list --address {service}` lists its runs"
+        raise QuorumError(f"the trainer service takes only show and compare: {advice}")
     if key is None:
         return VERBS[arguments.verb](RunIndex(arguments.index), arguments)
     if arguments.verb == "gc":

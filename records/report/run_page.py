@@ -144,7 +144,8 @@ def _facts(config: dict[str, Any], *, sft_alone: bool) -> tuple[tuple[str, str],
 def require_run(path: Path) -> None:
     """Raises RunFolderError when the folder has no run."""
     if not (path / METRICS).is_file():
-        raise RunFolderError(f"{path} is no run folder: it holds no {METRICS}")
+        reason = f"it holds no {METRICS}" if path.exists() else "it does not exist"
+        raise RunFolderError(f"{path} is no run folder: {reason}")
 
 
 def view(path: Path) -> RunView:

@@ -13,7 +13,7 @@ from typing import BinaryIO
 from fastapi import HTTPException
 from fastapi.responses import StreamingResponse
 
-from records.bucket.service_run import FILE_ID
+from records.bucket.service_files import FILE_ID
 
 CHUNK_BYTES = 2**20
 _RANGE = re.compile(r"bytes=([0-9]{0,19})-([0-9]{0,19})")

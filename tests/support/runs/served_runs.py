@@ -20,7 +20,7 @@ from conf.web.access import Access
 from conf.web.guard import HttpGuard
 from operate.jobs.service.run_routes import add_run_routes
 from operate.jobs.service.served_run import ServedRun
-from records.bucket import reading, service_run
+from records.bucket import following, service_files
 from records.checkpoint import CheckpointStore, RunState
 from records.index.register import Registration
 from records.run_folder import RunFolder
@@ -73,8 +73,8 @@ def head(tmp_path, monkeypatch) -> Iterator[Head]:
     monkeypatch.setenv("RAY_AUTH_TOKEN", TOKEN)
     monkeypatch.delenv("RAY_AUTH_MODE", raising=False)
     monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path / "client"))
-    monkeypatch.setattr(service_run, "PAUSE_S", 0.01)
-    monkeypatch.setattr(reading, "RENEW_S", 0.05)
+    monkeypatch.setattr(service_files, "PAUSE_S", 0.01)
+    monkeypatch.setattr(following, "RENEW_S", 0.05)
     with socket.create_server(("127.0.0.1", 0)) as listener:
         port = listener.getsockname()[1]
         served, app = Head(f"http://127.0.0.1:{port}"), FastAPI()

@@ -3,6 +3,7 @@
 import asyncio
 import json
 import os
+import shlex
 import shutil
 import sqlite3
 import sys
@@ -13,6 +14,7 @@ from pathlib import Path
 import pytest
 
 import records.index.__main__ as runs_command
+import records.report.__main__ as report_command
 from conf.buckets import bucket_key, key_of, working_folder
 from conf.errors import ConfigError
 from conf.load import load, to_yaml
@@ -23,10 +25,12 @@ from conf.schema.learner import PretrainedModel
 from conf.schema.root import TrainConfig
 from conf.web.address import reserve_port
 from measure.hosts.s3 import BUCKET, NoServer, loopback_server
+from operate.ask.databases import name_databases
 from operate.jobs.settings import KINDS, prepare
 from operate.jobs.sweep import list_compare_commands, prepare_sweep
-from records.bucket import lease, reading, upload
+from records.bucket import following, lease, upload
 from records.bucket.download import whole_checkpoints
+from records.bucket.reading import NotCopied
 from records.bucket.store import Bucket, BucketFailed
 from records.checkpoint import CheckpointStore, RunState
 from records.index.register import Registration
@@ -36,6 +40,7 @@ from records.trained_run import trained_run
 from rollout.tasks import load_tasks
 from trainer.bucket import fetch_run, uploading
 from trainer.command import TrainingCommand
+from trainer.result import name_report, suggest_question
 
 pytestmark = pytest.mark.integration
 
@@ -56,7 +61,7 @@ def host(server, tmp_path, monkeypatch):
     """Moves to another machine, which has a cache of its own."""
     for name, value in server.items():
         monkeypatch.setenv(name, value)
-    for module, name in ((lease, "RENEW_S"), (reading, "RENEW_S"), (upload, "RENEW_S"), (upload, "RECORDS_S")):
+    for module, name in ((lease, "RENEW_S"), (following, "RENEW_S"), (upload, "RENEW_S"), (upload, "RECORDS_S")):
         monkeypatch.setattr(module, name, 0.1)
     monkeypatch.setattr(upload, "CHECKPOINTS_S", 0.1)
 
@@ -233,7 +238,7 @@ def test_a_client_follows_and_lists_a_run(runs, capsys, monkeypatch):
         assert listed("list")[1].splitlines()[1].split()[1:3] == ["one", "running"]
         assert f"s3://{runs}/one" in listed("show", "one")[1]
         assert listed("gc")[0] == 1
-        with reading.following(Path(f"s3://{runs}/one")) as copy:
+        with following.following(Path(f"s3://{runs}/one")) as copy:
             assert copy != folder.path
             assert is_open(copy)
             step(folder, 1)
@@ -241,8 +246,17 @@ def test_a_client_follows_and_lists_a_run(runs, capsys, monkeypatch):
             uploads.__exit__(None)
             until(lambda: not is_open(copy))
     assert listed("list")[1].splitlines()[1].split()[2] == "stopped"
-    with pytest.raises(BucketFailed, match="holds no run"):
+    with pytest.raises(NotCopied, match="holds no run"):
         trained_run(Path(f"s3://{runs}/typo"))
+
+
+def test_a_growing_object_extends_its_copy_and_another_one_does_not(runs, tmp_path):
+    bucket, copy = Bucket(runs), tmp_path / "copy"
+    copy.write_bytes(b"a" * 9000)
+    for content, extends in ((b"a" * 8999 + b"bb", False), (b"a", False), (b"a" * 9000 + b"b", True)):
+        bucket.write("rows.jsonl", content)
+        assert bucket.extend("rows.jsonl", copy) == extends
+        assert copy.read_bytes() == (content if extends else b"a" * 9000)
 
 
 def test_a_missing_bucket_a_wrong_key_and_a_dead_server_get_one_sentence(runs, monkeypatch):
@@ -289,6 +303,31 @@ def test_submit_sends_the_questions_and_their_database_and_nothing_else(runs, ho
     fetch_run(config)
     (task,) = load_tasks(config.data).train
     assert sqlite3.connect(task.databases[0]).execute(task.gold_sqls[0]).fetchall() == [("Rex",)]
+
+
+def test_the_last_lines_of_a_job_work_on_another_machine(runs, host, project, tmp_path, monkeypatch, capsys):
+    monkeypatch.setenv("QUORUM_JOB_ID", "job-1")
+    config = TrainingCommand("trainer").configure(CommandLine(typed=project(runs).arguments), tmp_path)
+    fetch_run(config)
+    (sent,) = load_tasks(config.data).train
+    of_head = replace(sent, databases=(os.path.abspath("../shop data/dogs.sqlite"),))
+    with RunFolder(run := folder_of(config)) as folder, uploading(config):
+        begin(config, folder)
+        report = name_report(run, run / "report.html")
+        lines = [suggest_question(run, [task], (), is_demo=False) for task in (sent, of_head)]
+    host("b")
+    assert report == f"quorum report s3://{runs}/quickstart"
+    monkeypatch.setattr(sys, "argv", report.split()[1:])
+    capsys.readouterr()
+    assert report_command.main() == 0
+    assert "quickstart" in Path(capsys.readouterr().out.strip()).read_text()
+    assert not list((tmp_path / "b").rglob("*.sqlite"))
+    for line, folder in zip(lines, (".cache/inputs", "quickstart/databases"), strict=True):
+        *_, address, _, _, named = shlex.split(line)
+        assert (address, named.startswith(f"s3://{runs}/{folder}/")) == (f"s3://{runs}/quickstart", True)
+        database = name_databases([named])["dogs"]
+        assert database.is_relative_to(tmp_path / "b")
+        assert sqlite3.connect(database).execute(sent.gold_sqls[0]).fetchall() == [("Rex",)]
 
 
 def test_submit_refuses_what_would_not_arrive(runs, project):
