@@ -34,7 +34,7 @@ def parser(module: str) -> ArgumentParser:
 
 
 def _run(to: ArgumentParser) -> None:
-    to.add_argument("run", metavar="RUN", type=Path, help="run folder, such as runs/quickstart")
+    to.add_argument("run", metavar="RUN", type=Path, help="run folder, such as runs/quickstart, or a run's address")
 
 
 def _new(to: ArgumentParser) -> None:
@@ -169,11 +169,11 @@ def _runs(to: ArgumentParser) -> None:
     verbs = to.add_subparsers(dest="verb", metavar="VERB", required=True)
     verbs.add_parser("list", help="a line a run")
     show = verbs.add_parser("show", help="one run in full")
-    show.add_argument("run", help="id, folder or name")
+    show.add_argument("run", help="id, folder, name or address")
     compare = verbs.add_parser(
         "compare", aliases=["diff"], help="a ranking, results, and what differs in settings, data and weights"
     )
-    compare.add_argument("runs", nargs="+", help="ids, folders or names")
+    compare.add_argument("runs", nargs="+", help="ids, folders, names or addresses")
     gc = verbs.add_parser("gc", help="delete checkpoints that nothing refers to, and rows without a folder")
     gc.add_argument("--yes", action="store_true", help="delete; without it the list is only shown")
 
@@ -184,6 +184,7 @@ JOBS = {
     "logs": "what a job prints",
     "stop": "ask a job to end: it stops its actors and writes its summary",
     "resume": "submit a job that ended again, from its last checkpoint",
+    "serve": "run the trainer service beside Ray's head: it keeps jobs over a restart, and starts them in order",
     "shutdown": "stop the jobs of the head on this machine, then end it",
 }
 
@@ -192,9 +193,13 @@ def _jobs(to: ArgumentParser) -> None:
     verbs = to.add_subparsers(dest="verb", metavar="VERB", required=True)
     for verb, summary in JOBS.items():
         one = verbs.add_parser(verb, help=summary)
+        if verb == "serve":
+            _serve_jobs(one)
+            continue
         one.add_argument(
             "--address",
-            help="http://HEAD:8265 (default: $RAY_API_SERVER_ADDRESS, or the head that `quorum submit` started here)",
+            help="of the trainer service or of Ray, such as http://HEAD:8265 (default: $RAY_API_SERVER_ADDRESS, or the "
+            "head that `quorum submit` started here)",
         )
         if verb in ("list", "status"):
             one.add_argument("--json", action="store_true", help="print JSON")
@@ -202,10 +207,20 @@ def _jobs(to: ArgumentParser) -> None:
             one.add_argument("run", nargs="?", help="list only the jobs of the run with this name")
         if verb == "stop":
             one.add_argument("jobs", nargs="+", metavar="job", help="the job's id, or the name of its run")
+            one.add_argument("--force", action="store_true", help="also stop a colleague's job by its name")
         if verb in ("status", "logs", "resume"):
             one.add_argument("job", help="the job's id, or the name of its run")
         if verb in ("logs", "resume"):
             one.add_argument("--follow", action="store_true", help="go on until the job ends")
+
+
+def _serve_jobs(to: ArgumentParser) -> None:
+    to.add_argument("--dir", metavar="FOLDER", type=Path, required=True, help="for its jobs, their inputs and runs")
+    to.add_argument("--port", type=int, default=8266, help="(default: 8266; 0: any free one)")
+    to.add_argument("--host", default="127.0.0.1", help="the address to listen on (default: only this machine)")
+    to.add_argument(
+        "--address", help="of Ray (default: the head that `quorum submit` started here, or http://127.0.0.1:8265)"
+    )
 
 
 def _submit(to: ArgumentParser) -> None:

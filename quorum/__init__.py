@@ -12,6 +12,7 @@ from quorum import _own_conf  # noqa: F401 - before anything imports `conf`
 from conf.errors import QuorumError
 from quorum._jobs import bench, load_config, sft, train
 from quorum.asking import load
+from quorum.jobs import find_job, submit
 from quorum.scoring import open_scorer, reward_function
 from quorum.verl import compute_score
 
@@ -20,10 +21,12 @@ __all__ = [
     "QuorumError",
     "bench",
     "compute_score",
+    "find_job",
     "load",
     "load_config",
     "open_scorer",
     "reward_function",
     "sft",
+    "submit",
     "train",
 ]

@@ -19,7 +19,7 @@ def load_config(*settings: Setting, **keywords: Any) -> "TrainConfig":
     >>> load_config("experiment=quickstart", pipeline={"steps": 2}).pipeline.steps  # doctest: +SKIP
     2
     """
-    config: TrainConfig = _do("load_config", gather_settings(settings, keywords))
+    config: TrainConfig = call_in_child("load_config", gather_settings(settings, keywords))
     return config
 
 
@@ -31,13 +31,13 @@ def train(*settings: "Setting | TrainConfig", **keywords: Any) -> Run:
     >>> train(experiment="quickstart").summary["greedy_ex_after"]  # doctest: +SKIP
     0.83
     """
-    run: Run = _do("train", gather_settings(settings, keywords))
+    run: Run = call_in_child("train", gather_settings(settings, keywords))
     return run
 
 
 def sft(*settings: "Setting | TrainConfig", **keywords: Any) -> Run:
     """Runs only supervised fine-tuning, as `quorum sft` does. Settings and errors are those of `train`."""
-    run: Run = _do("sft", gather_settings(settings, keywords))
+    run: Run = call_in_child("sft", gather_settings(settings, keywords))
     return run
 
 
@@ -50,10 +50,13 @@ def bench(benchmark: str, /, *settings: Setting, **keywords: Any) -> BenchResult
     >>> bench("demo", model={"path": run.policy}, output="measured").scores["totals"]["exec"]  # doctest: +SKIP
     {'mean': 0.83, 'low': 0.78, 'high': 0.87}
     """
-    result: BenchResult = _do("bench", plain_value(benchmark, "benchmark"), gather_settings(settings, keywords))
+    result: BenchResult = call_in_child(
+        "bench", plain_value(benchmark, "benchmark"), gather_settings(settings, keywords)
+    )
     return result
 
 
-def _do(job: str, *arguments: object) -> Any:
+def call_in_child(job: str, *arguments: object) -> Any:
+    """Does a job of quorum/_work.py in a new process."""
     with closing(Child(working_directory())) as child:
         return child.call(job, *arguments)

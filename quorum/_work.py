@@ -65,7 +65,8 @@ def _words(given: Sequence[str | Mapping[str, Any]]) -> Iterator[str]:
 
 
 def load_config(given: Given) -> TrainConfig:
-    return TrainingCommand("trainer").configure(command_line(given, "train"), Path.cwd())
+    line = command_line(given, "train")
+    return TrainingCommand("trainer").configure(line, Path.cwd()).with_origin(line.settings)
 
 
 def train(given: Given) -> Run:
@@ -133,6 +134,27 @@ def measure_of(benchmark: str) -> Callable[[Any], int]:
     return measure
 
 
+def submit(given: Given) -> tuple[str, str, str]:
+    """The arguments of `Job`."""
+    from quorum._submitting import submit_config, submit_words
+
+    if isinstance(given, TrainConfig):
+        return submit_config(_checked(given), given.origin)
+    return submit_words([*_words(given)])
+
+
+def find_job(name: str, address: str | None) -> tuple[str, str, str]:
+    from quorum._submitting import locate_job
+
+    return locate_job(name, address)
+
+
+def fetch(run: str, folder: str, checkpoint: str | None) -> Path:
+    from quorum._submitting import fetch_model
+
+    return fetch_model(run, Path(folder), checkpoint)
+
+
 class Scoring:
     """The scorer that this process keeps between requests. `opened` closes it."""
 
@@ -184,6 +206,9 @@ def _serve(connection: Connection) -> None:
             "train": train,
             "sft": sft,
             "bench": bench,
+            "submit": submit,
+            "find_job": find_job,
+            "fetch": fetch,
             "open_scorer": scoring.open,
             "score": scoring.score,
             "load": answering.load,

@@ -39,6 +39,10 @@ def local_ray(cluster: ClusterConfig, *, metrics: bool = False) -> Iterator[None
 
 def check_answers(address: str) -> None:
     """Raises RayUnavailable when no machine answers at `address`. Does not check that it is Ray that answers."""
+    if address.startswith(("http://", "https://")):
+        raise RayUnavailable(
+            f"cluster.address={address} takes jobs: give it to `quorum submit`, or in Python to quorum.submit"
+        )
     host, _, port = address.removeprefix("ray://").rpartition(":")
     if not port.isdecimal():  # "auto": Ray looks for a cluster on this machine and says at once when there is none
         return

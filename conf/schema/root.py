@@ -1,10 +1,11 @@
 """All settings of a training run, and what follows from several sections. conflicts.py checks them."""
 
 import re
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass, field
 from typing import Any, Literal, Self
 
-from pydantic import Field, model_validator
+from pydantic import Field, PrivateAttr, model_validator
 
 from conf.schema.algo import AlgoConfig
 from conf.schema.base import Section
@@ -51,6 +52,13 @@ def _choose_embedding_model(accelerator: str) -> str:
     return PUBLISHED_MODEL if accelerator == "gpu" else SMALL_MODEL
 
 
+@dataclass(frozen=True)
+class Origin:
+    """Equal configurations stay equal, however they were written."""
+
+    settings: tuple[str, ...] = field(default=(), compare=False)
+
+
 class TrainConfig(Section):
     """Settings of `quorum train`. Hydra combines them, OmegaConf resolves references, and this schema checks them."""
 
@@ -78,6 +86,17 @@ class TrainConfig(Section):
     logging: LoggingConfig
     plan: PlanConfig = PlanConfig()
     profile: ProfileConfig = ProfileConfig()
+    _origin: Origin = PrivateAttr(default=Origin())
+
+    @property
+    def origin(self) -> tuple[str, ...]:
+        """The command line from which `quorum.load_config` has made it, if that has. It is no setting."""
+        return self._origin.settings
+
+    def with_origin(self, settings: Sequence[str]) -> Self:
+        noted = self.model_copy()
+        noted._origin = Origin(tuple(settings))
+        return noted
 
     @model_validator(mode="before")
     @classmethod

@@ -45,8 +45,12 @@ class HttpGuard:
         body_timeout_s: float = BODY_TIMEOUT_S,
         max_body_bytes: int | None = None,
         max_bytes_by_path: Mapping[str, int] | None = None,
+        streamed_below: str | None = None,
     ) -> None:
-        """`max_bytes_by_path` holds in place of `max_body_bytes` for its paths."""
+        """`max_bytes_by_path` holds in place of `max_body_bytes` for its paths. The routes whose paths begin with
+        `streamed_below` read their bodies as they arrive, and must limit size and time themselves.
+        """
+        self._streamed_below = streamed_below
         self._app = app
         self._access = access
         self._body_timeout_s = body_timeout_s
@@ -65,7 +69,7 @@ class HttpGuard:
             else:
                 await send({"type": "websocket.close", "code": 1008})
             return
-        if kind == "websocket":
+        if kind == "websocket" or (self._streamed_below and scope["path"].startswith(self._streamed_below)):
             await self._app(scope, receive, send)
             return
         try:

@@ -8,20 +8,24 @@ import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from functools import cached_property
-from typing import Any
-
-import httpx
+from typing import TYPE_CHECKING, Any, TypeVar
 
 from conf.errors import QuorumError, first_line
 from conf.web.access import usable_token
 from conf.web.address import keep_from_proxy
 from conf.web.cluster_token import read_token
 
+if TYPE_CHECKING:
+    import httpx
+
 CONNECT_S, SILENCE_S = 10.0, 60.0
 PATIENCE_S = 60.0
 """How long a request is repeated after the service has answered once, seconds."""
 PAUSE_S = 1.0
+RESTART_S = 1800.0
+"""How long `poll_service` waits for a head that restarts, seconds."""
 _PROXY_FAILURES = (502, 503, 504)
+News = TypeVar("News")
 
 
 class ServiceUnavailable(QuorumError):
@@ -54,19 +58,33 @@ class ServiceConnection:
         limit = time.monotonic() + PATIENCE_S
         while True:
             try:
-                with self.stream(method, route, content=body() if body else None, **options) as reply:
-                    reply.read()
-                return reply.json()
+                return self.ask_once(method, route, content=body() if body else None, **options)
             except ServiceUnavailable:
                 if not self._has_answered or time.monotonic() > limit:
                     raise
-            except ValueError as error:
-                raise ServiceRefused(f"{self.address} is not a trainer service of Quorum", reply.status_code) from error
             time.sleep(PAUSE_S)
 
+    def ask_once(self, method: str, route: str, **options: Any) -> Any:
+        with self.stream(method, route, **options) as reply:
+            reply.read()
+        try:
+            return reply.json()
+        except ValueError as error:
+            raise ServiceRefused(f"{self.address} is not a trainer service of Quorum", reply.status_code) from error
+
+    def read_text(self, route: str) -> str:
+        """All parts of a text that the route gives by position, such as a log."""
+        texts, position = [], 0
+        while (part := self.get(route, position=position))["text"]:
+            texts.append(part["text"])
+            position = part["position"]
+        return "".join(texts)
+
     @contextmanager
-    def stream(self, method: str, route: str, **options: Any) -> Iterator[httpx.Response]:
+    def stream(self, method: str, route: str, **options: Any) -> Iterator["httpx.Response"]:
         """One try of a request, whose reply the block reads."""
+        import httpx
+
         try:
             with self._client.stream(method, self.address + route, **options) as reply:
                 if not reply.is_success:
@@ -79,7 +97,9 @@ class ServiceConnection:
             raise ServiceUnavailable(f"no trainer service answers at {self.address}: {reason}") from error
 
     @cached_property
-    def _client(self) -> httpx.Client:
+    def _client(self) -> "httpx.Client":
+        import httpx  # a command that turns out to speak with Ray does not need it
+
         token = usable_token("RAY_AUTH_TOKEN", {"RAY_AUTH_TOKEN": read_token() or ""})
         keep_from_proxy(self.address)
         return httpx.Client(
@@ -88,7 +108,7 @@ class ServiceConnection:
             limits=httpx.Limits(max_keepalive_connections=0),  # so nothing is left to close
         )
 
-    def _explain(self, reply: httpx.Response) -> QuorumError:
+    def _explain(self, reply: "httpx.Response") -> QuorumError:
         status = reply.status_code
         if status in _PROXY_FAILURES:
             return ServiceUnavailable(f"no trainer service answers at {self.address}: status {status}")
@@ -100,3 +120,21 @@ class ServiceConnection:
         except (ValueError, LookupError, TypeError):
             return ServiceRefused(f"{self.address} is not a trainer service of Quorum (status {status})", status)
         return ServiceRefused(str(detail), status)
+
+
+def poll_service(ask: Callable[[], News], tell: Callable[[str], None]) -> Iterator[News]:
+    """Yields what `ask` returns, about once a second. Raises ServiceUnavailable after RESTART_S without an answer."""
+    silent_since = None
+    while True:
+        try:
+            news = ask()
+        except ServiceUnavailable as error:
+            if silent_since is None:
+                silent_since = time.monotonic()
+                tell(f"{error}; trying again for {RESTART_S / 60:g} minutes")
+            if time.monotonic() - silent_since > RESTART_S:
+                raise
+        else:
+            silent_since = None
+            yield news
+        time.sleep(PAUSE_S)

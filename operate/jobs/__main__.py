@@ -1,4 +1,4 @@
-"""quorum jobs: lists, follows, stops and resumes jobs on a Ray cluster.
+"""quorum jobs: lists, follows, stops and resumes jobs on a Ray cluster, and runs the trainer service.
 
 JOB is the id of a job, or the name of a run, which means that run's newest job.
 
@@ -7,6 +7,7 @@ Examples:
   quorum jobs list --json
   quorum jobs logs JOB --follow
   quorum jobs resume JOB
+  quorum jobs serve --dir FOLDER
 """
 
 import argparse
@@ -15,6 +16,7 @@ import os
 import shutil
 import sys
 from collections.abc import Callable, Sequence
+from pathlib import Path
 
 from conf.arguments import parser
 from conf.errors import QuorumError
@@ -23,11 +25,15 @@ from conf.terminal import coloured, say, tell_errors, visible
 from operate.jobs.client import ADDRESS_VARIABLE, ARGUMENTS, FOLDER, JobInfo, JobsClient, JobsUnavailable
 from operate.jobs.head import running_head
 from operate.jobs.listing import format_for_pipe, format_for_terminal, format_status
-from operate.jobs.names import find_job, select_jobs
+from operate.jobs.names import find_job, is_colleagues, select_jobs
 from operate.jobs.overview import inspect_jobs
+from operate.jobs.resuming import continued
+from operate.jobs.service_client import Client, ServiceClient, connect
+
+RAY_HERE = "http://127.0.0.1:8265"
 
 
-def _client(address: str | None) -> JobsClient:
+def _client(address: str | None) -> Client:
     chosen = address or os.environ.get(ADDRESS_VARIABLE)
     if not chosen:
         head = running_head()
@@ -37,12 +43,12 @@ def _client(address: str | None) -> JobsClient:
             f"no cluster is known: give --address http://HEAD:8265, set {ADDRESS_VARIABLE}, or submit without an "
             "address, which starts a head here"
         )
-    return JobsClient(chosen)
+    return connect(chosen)
 
 
 def _list(arguments: argparse.Namespace) -> int:
     client = _client(arguments.address)
-    jobs = select_jobs(client.jobs(), arguments.run) if arguments.run else client.jobs()
+    jobs = select_jobs(client, arguments.run) if arguments.run else client.jobs()
     if arguments.json:
         _write_json([overview.as_json() for overview in inspect_jobs(client, jobs)])
     elif not jobs:
@@ -76,19 +82,27 @@ def _logs(arguments: argparse.Namespace) -> int:
 def _stop(arguments: argparse.Namespace) -> int:
     client = _client(arguments.address)
     jobs = [find_job(client, name) for name in arguments.jobs]  # a wrong name stops none
+    for name, job in zip(arguments.jobs, jobs, strict=True):
+        needs_force = isinstance(client, ServiceClient) and name != job.id and not job.ended
+        if is_colleagues(job) and needs_force and not arguments.force:
+            raise QuorumError(f"{name} is a job of {job.submitter}: to stop it, add --force, or give its id {job.id}")
     for job in jobs:
+        if is_colleagues(job):
+            say(f"{job.id} is a job of {job.submitter}")
         running = client.stop(job.id)
         sys.stdout.write("asked to stop\n" if running else f"it has ended: {client.job(job.id).status.lower()}\n")
     return 0
 
 
 def _resume(arguments: argparse.Namespace) -> int:
-    """Resumes a job with the source of this checkout, because the source of an ended job is no longer on the
-    cluster.
-    """
+    """Through Ray's address, a job resumes with the source of this checkout, because Ray no longer has its own."""
     client = _client(arguments.address)
     job = find_job(client, arguments.job)
-    identity = resubmit(client, job)
+    if isinstance(client, ServiceClient):
+        client.resume(job.id)
+        identity = job.id
+    else:
+        identity = resubmit(client, job)
     sys.stdout.write(f"{visible(identity)}\n")
     return _follow(client, identity) if arguments.follow else 0
 
@@ -123,12 +137,14 @@ def resubmit(client: JobsClient, job: JobInfo) -> str:
     )
 
 
-def continued(module: str, settings: Sequence[str]) -> list[str]:
-    """The settings with which a job continues. A benchmark continues by itself."""
-    if module != "trainer":
-        return list(settings)
-    kept = [setting for setting in settings if setting.lstrip("+").partition("=")[0] != "resume"]
-    return [*kept, "resume=auto"]
+def _serve(arguments: argparse.Namespace) -> int:
+    from operate.jobs.service.server import serve
+
+    # Not ADDRESS_VARIABLE: on the head too, users point that to the service.
+    head = None if arguments.address else running_head()
+    cluster = JobsClient(arguments.address or (head.address if head else RAY_HERE))
+    serve(Path(os.path.abspath(arguments.dir)), cluster, host=arguments.host, port=arguments.port)
+    return 0
 
 
 def _shutdown(arguments: argparse.Namespace) -> int:
@@ -140,7 +156,7 @@ def _shutdown(arguments: argparse.Namespace) -> int:
     return 0
 
 
-def _follow(client: JobsClient, identity: str) -> int:
+def _follow(client: Client, identity: str) -> int:
     from operate.jobs.command import follow
 
     return follow(client, identity)
@@ -160,6 +176,7 @@ VERBS: dict[str, Callable[[argparse.Namespace], int]] = {
     "logs": _logs,
     "stop": _stop,
     "resume": _resume,
+    "serve": _serve,
     "shutdown": _shutdown,
 }
 

@@ -5,10 +5,10 @@ refusal becomes an error with one sentence. The cluster's token comes from RAY_A
 ~/.ray/auth_token, unless RAY_AUTH_MODE=disabled. Ray is imported at the first request, which takes about a second.
 """
 
-import getpass
 import logging
 import os
 import re
+import tempfile
 import time
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -21,10 +21,12 @@ from urllib.parse import quote
 from conf.errors import QuorumError, first_line
 from conf.passwords import NO_PASSWORD
 from conf.web.address import keep_from_proxy
+from conf.web.cluster_token import ADDRESS_VARIABLE as ADDRESS_VARIABLE
+from conf.web.cluster_token import auth_headers as auth_headers
+from conf.web.cluster_token import name_submitter as name_submitter
+from conf.web.cluster_token import token_file as token_file
 from rollout.reservations import GROUPS_ROUTE, Reservation, read_reservations
 
-ADDRESS_VARIABLE = "RAY_API_SERVER_ADDRESS"
-"""The environment variable from which Ray's own command takes the address."""
 REQUEST_S = 60.0
 """Longest wait for data from the cluster during one request, seconds."""
 POLL_S = 2.0
@@ -35,6 +37,12 @@ ARGUMENTS, FOLDER, CODE = "quorum_arguments", "quorum_folder", "quorum_code"
 """Keys of a job's metadata: its command (JSON list), the folder of its results, the version of its code."""
 RUN, SUBMITTER = "quorum_run", "quorum_submitter"
 """More keys: the name of its run, and of the user who submitted it. Jobs of releases before 0.8 lack them."""
+SERVICE_JOB = "quorum_service_job"
+"""One more key, if the trainer service has started the job: its id there."""
+FORGOTTEN = (
+    "Ray forgets its jobs when its head restarts. The same `quorum submit` with resume=auto then goes on from the last "
+    "checkpoint, and the trainer service (`quorum jobs serve`) does that by itself"
+)
 
 _REFUSAL = re.compile(r"Request failed with status code (\d+): (.*)", re.DOTALL)
 """How Ray's client reports an error status."""
@@ -49,6 +57,25 @@ class JobUnknown(QuorumError):
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
+class RayJob:
+    """A job to submit, without its package."""
+
+    id: str
+    entrypoint: str
+    variables: dict[str, str]
+    metadata: dict[str, str]
+
+    def write_arguments(self, package: Path) -> dict[str, Any]:
+        """For `submit_job` of Ray's client. `package` is a folder, or a file whose name ends in .zip."""
+        return {
+            "entrypoint": self.entrypoint,
+            "submission_id": self.id,
+            "runtime_env": {"working_dir": str(package), "env_vars": self.variables},
+            "metadata": self.metadata,
+        }
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
 class JobInfo:
     id: str
     status: str
@@ -59,6 +86,8 @@ class JobInfo:
     started_s: float | None
     """Unix time."""
     ended_s: float | None
+    exit_code: int | None = None
+    """Of its command; None if that has not ended by itself or by a signal."""
 
     @property
     def ended(self) -> bool:
@@ -75,33 +104,8 @@ class JobInfo:
     def submitter(self) -> str | None:
         return self.metadata.get(SUBMITTER)
 
-
-def name_submitter() -> str:
-    """This user's login name. It tells teammates apart, and proves nothing."""
-    try:
-        return getpass.getuser()
-    except (KeyError, OSError):  # a container's user may have no name
-        return str(os.getuid())
-
-
-def token_file() -> Path | None:
-    """The file in which Ray keeps its token; None when the user has no home folder."""
-    path = os.environ.get("RAY_AUTH_TOKEN_PATH")
-    try:
-        return Path(path) if path else Path.home() / ".ray" / "auth_token"
-    except RuntimeError:  # no HOME, and no such user
-        return None
-
-
-def auth_headers() -> dict[str, str]:
-    """The header with the cluster's token; empty when there is none."""
-    if os.environ.get("RAY_AUTH_MODE", "").lower() == "disabled":
-        return {}
-    token = os.environ.get("RAY_AUTH_TOKEN", "")
-    file = token_file()
-    if not token and file is not None and os.access(file, os.R_OK) and file.is_file():
-        token = file.read_text(encoding="utf-8")
-    return {"Authorization": f"Bearer {token.strip()}"} if token.strip() else {}
+    def is_called(self, name: str) -> bool:
+        return name in (self.id, self.run)
 
 
 class JobsClient:
@@ -144,6 +148,13 @@ class JobsClient:
                     return float(available) / 2**30
         return None
 
+    def start(self, job: RayJob, package: Path) -> None:
+        """Submits a job whose package is a zip file of any name. Raises JobUnknown, JobsUnavailable."""
+        with tempfile.TemporaryDirectory() as folder, self.connection() as client:
+            named = Path(folder, "package.zip")
+            named.symlink_to(package)
+            client.submit_job(**job.write_arguments(named))
+
     def stop(self, identity: str) -> bool:
         """Asks the job to end, with SIGTERM. Returns False when it had already ended. Raises JobUnknown,
         JobsUnavailable.
@@ -166,6 +177,8 @@ class JobsClient:
                     raise
                 time.sleep(POLL_S)
                 continue
+            except JobUnknown as error:
+                raise JobUnknown(f"{str(error).rstrip('.')}. {FORGOTTEN}") from error
             answered = time.monotonic()
             if len(text) > shown:
                 yield text[shown:]
@@ -202,7 +215,9 @@ class JobsClient:
             raise JobsUnavailable(f"{self.address} is not a dashboard of Ray") from error
         except (OSError, ValueError) as error:
             reason = first_line(error, otherwise="it does not say why")
-            raise JobsUnavailable(f"no Ray Jobs API answers at {self.address}: {reason}") from error
+            raise JobsUnavailable(
+                f"no trainer service and no Ray Jobs API answers at {self.address}: {reason}"
+            ) from error
 
     @cached_property
     def _ray(self) -> Any:
@@ -246,4 +261,5 @@ def _info(job: Any) -> JobInfo:
         metadata=job.metadata or {},
         started_s=job.start_time / 1000 if job.start_time else None,
         ended_s=job.end_time / 1000 if job.end_time else None,
+        exit_code=job.driver_exit_code,
     )

@@ -1,21 +1,22 @@
 """quorum submit: runs a training or a benchmark as a Ray job.
 
-cluster.address=http://HEAD:8265 selects the cluster. Without it, a Ray head is started on this machine, and the job
-runs here.
+cluster.address selects the cluster: the address of its trainer service, such as http://HEAD:8266, or Ray's own, such as
+http://HEAD:8265. Without it, a Ray head is started on this machine, and the job runs here.
 
 Examples:
   quorum submit experiment=quickstart --follow
   quorum submit --multirun experiment=quickstart learner.learning_rate=1e-4,3e-4
   quorum submit bench demo model.path=FOLDER output=RUN
   quorum submit improve shop pipeline.minutes=30
-  quorum submit experiment=quickstart cluster.address=http://HEAD:8265
+  quorum submit experiment=quickstart cluster.address=http://HEAD:8266
 """
 
 import argparse
 import os
 import shlex
 import sys
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
+from pathlib import Path
 
 from conf.arguments import parser
 from conf.errors import ConfigError, QuorumError
@@ -25,8 +26,9 @@ from conf.stray_words import YAML_SUFFIXES, refuse_stray_words
 from conf.terminal import coloured, say, tell_errors, visible
 from operate.jobs.client import ADDRESS_VARIABLE, JobsClient
 from operate.jobs.head import running_head, start_head
+from operate.jobs.service_client import Client, ServiceClient, connect
 from operate.jobs.settings import KINDS, JobSettings, choose_base, prepare, take_address
-from operate.jobs.submit import SubmitFailed, submit
+from operate.jobs.submit import SubmitFailed, submit, submit_to_service
 
 EXAMPLE = "quorum submit experiment=quickstart --follow"
 IMPROVE = "improve"
@@ -39,12 +41,11 @@ def main() -> int:
     """
     arguments = parser("operate.jobs.command").parse_intermixed_args()
     try:
-        words = [word for word in arguments.words if not _is_setting(word)]
+        words, typed = split_words(arguments.words)
         if IMPROVE not in words:
             refuse_stray_words(TrainConfig, "train", [word for word in words if word.endswith(YAML_SUFFIXES)])
         if not any("=" in word or word == IMPROVE for word in arguments.words):
             raise ConfigError(f"nothing was chosen to submit, for instance experiment=quickstart as in: {EXAMPLE}")
-        typed = [*filter(_is_setting, arguments.words)]
         command = _submit_sweep if arguments.multirun else _submit_one
         return command(arguments, words, typed)
     except KeyboardInterrupt:
@@ -52,22 +53,42 @@ def main() -> int:
         raise
 
 
-def _submit_one(arguments: argparse.Namespace, words: Sequence[str], typed: Sequence[str]) -> int:
+def split_words(arguments: Sequence[str]) -> tuple[list[str], list[str]]:
+    """The words that name the command, and its settings."""
+    return [word for word in arguments if not _is_setting(word)], [*filter(_is_setting, arguments)]
+
+
+def prepare_job(
+    words: Sequence[str],
+    typed: Sequence[str],
+    base: Path | None,
+    *,
+    choose_address: Callable[[str | None], str | None] = lambda named: named,
+) -> tuple[str | None, str, JobSettings]:
+    """The address of the cluster, the module to run, and its settings. `choose_address` gets the value of
+    cluster.address. Raises QuorumError.
+    """
     if words and words[0] == IMPROVE:
         from operate.jobs.improve import MODULE, prepare_round  # slow to import
 
-        module, (address, settings) = MODULE, prepare_round(words[1:], typed, arguments.base)
-    else:
-        kind = KINDS.get(tuple(words) or ("train",))
-        if kind is None:
-            known = ", ".join(" ".join(verb) for verb in KINDS)
-            raise ConfigError(f"{' '.join(words)} cannot be submitted: choose one of {known}, {IMPROVE} PROJECT")
-        address, overrides = take_address(read_command_line(typed, kind.primary).settings)
-        module, settings = kind.module, prepare(kind, overrides, choose_base(arguments.base, address))
-    client = JobsClient(address or _local(settings.cpus))
+        address, settings = prepare_round(words[1:], typed, base)
+        return choose_address(address), MODULE, settings
+    kind = KINDS.get(tuple(words) or ("train",))
+    if kind is None:
+        known = ", ".join(" ".join(verb) for verb in KINDS)
+        raise ConfigError(f"{' '.join(words)} cannot be submitted: choose one of {known}, {IMPROVE} PROJECT")
+    named, overrides = take_address(read_command_line(typed, kind.primary).settings)
+    address = choose_address(named)
+    return address, kind.module, prepare(kind, overrides, choose_base(base, address), address)
+
+
+def _submit_one(arguments: argparse.Namespace, words: Sequence[str], typed: Sequence[str]) -> int:
+    address, module, settings = prepare_job(words, typed, arguments.base)
+    client = connect(address or _local(settings.cpus))
     identity = _send(client, _choose_python(arguments, address), module, settings)
     _write_id(identity)
-    say(f"results: {settings.folder}; watch with: {_write_jobs_command(address, 'logs', identity, '--follow')}")
+    results = client.job(identity).address if isinstance(client, ServiceClient) else settings.folder
+    say(f"results: {results}; watch with: {_write_jobs_command(address, 'logs', identity, '--follow')}")
     return follow(client, identity) if arguments.follow else 0
 
 
@@ -83,10 +104,11 @@ def _submit_sweep(arguments: argparse.Namespace, words: Sequence[str], typed: Se
     )
 
     address, sweep = prepare_sweep(typed, arguments.base)
-    client = JobsClient(address or _local(max(job.settings.cpus for job in sweep)))
+    client = connect(address or _local(max(job.settings.cpus for job in sweep)))
     python = _choose_python(arguments, address)
     ids = find_submitted(sweep, client.jobs())
-    check_head_memory(client, len(sweep) - len(ids))
+    if isinstance(client, JobsClient):  # the service starts only a few drivers at a time
+        check_head_memory(client, len(sweep) - len(ids))
     for job in sweep:
         name = job.settings.name
         if name not in ids:
@@ -97,7 +119,12 @@ def _submit_sweep(arguments: argparse.Namespace, words: Sequence[str], typed: Se
                 raise SubmitFailed(f"{error}; {done}") from error
         _write_id(ids[name])
     say(f"watch with: {_write_jobs_command(address, 'list')}")
-    for command in list_compare_commands(sweep):
+    if isinstance(client, ServiceClient):
+        addresses = [client.job(identity).address for identity in ids.values()]
+        commands = [shlex.join(["quorum", "runs", "compare", *addresses])]
+    else:
+        commands = list_compare_commands(sweep)
+    for command in commands:
         say(f"compare with: {command}")
     if arguments.follow:
         failed = [name for name, identity in ids.items() if follow(client, identity) != 0]
@@ -111,7 +138,9 @@ def _choose_python(arguments: argparse.Namespace, address: str | None) -> str:
     return arguments.python or ("python" if address else sys.executable)
 
 
-def _send(client: JobsClient, python: str, module: str, settings: JobSettings) -> str:
+def _send(client: Client, python: str, module: str, settings: JobSettings) -> str:
+    if isinstance(client, ServiceClient):
+        return submit_to_service(client, python=python, module=module, settings=settings)
     return submit(
         client.address,
         python=python,
@@ -149,7 +178,7 @@ def _local(cpus: int) -> str:
     return head.address
 
 
-def follow(client: JobsClient, identity: str) -> int:
+def follow(client: Client, identity: str) -> int:
     """Prints the output of the job. Returns 0 when it succeeded."""
     for text in client.follow(identity):
         sys.stdout.write(coloured(text))

@@ -10,21 +10,24 @@ from conf.terminal import aligned, visible
 from operate.jobs.client import CODE, FOLDER, JobInfo
 from operate.jobs.overview import JobOverview
 from operate.jobs.progress import Progress
-from rollout.reservations import describe_resources
+from rollout.reservations import WAITING, describe_resources
 
 HEADER = ("run", "submitter", "state", "resources", "step", "accuracy", "time", "id")
 _NUMBERS = (4, 5, 6)
 _LAST_COLUMNS = ("id", "time", "accuracy")
 """With which column the table may end, the widest table first."""
+_IN_LINE = f"{WAITING}its turn"
+"""The job's place in the table says as much."""
 
 
 def format_for_pipe(overviews: Sequence[JobOverview]) -> list[str]:
-    """For each job its id, Ray's status, its time, its results, and what it waits for."""
+    """For each job its id, Ray's status, its time, its results, what it waits for, and its place in the queue."""
     rows = []
     for overview in overviews:
         job = overview.job
         results = job.metadata.get(FOLDER, job.entrypoint)
-        rows.append((job.id, job.status, _format_time(job), results, overview.waiting or ""))
+        place = "" if overview.place is None else f"place {overview.place}"
+        rows.append((job.id, job.status, _format_time(job), results, overview.waiting or "", place))
     return aligned(rows, right=[2])
 
 
@@ -34,7 +37,7 @@ def format_for_terminal(overviews: Sequence[JobOverview], width: int) -> list[st
     wrapper = textwrap.TextWrapper(width, subsequent_indent="  ", break_long_words=False, break_on_hyphens=False)
     notes = []
     for overview in overviews:
-        if overview.waiting:
+        if overview.waiting and overview.waiting != _IN_LINE:
             notes += wrapper.wrap(visible(f"{overview.job.run or overview.job.id} is {overview.waiting}"))
     return [*table, "", *notes] if notes else table
 
@@ -44,16 +47,19 @@ def format_status(overview: JobOverview) -> list[str]:
     job = overview.job
     facts = {
         "id": job.id,
+        "state": "waiting" if overview.waiting else None,
+        "place": None if overview.place is None else str(overview.place),
+        "queue": overview.waiting,
         "status": job.status,
         "message": job.message,
         "time": _format_time(job),
         "results": job.metadata.get(FOLDER),
+        "address": overview.served.address if overview.served else None,
         "code": job.metadata.get(CODE),
         "command": job.entrypoint,
         "run": job.run,
         "by": job.submitter,
         "holds": None if overview.waiting else _format_resources(overview),
-        "queue": overview.waiting,
         "step": _format_step(overview.progress),
         "accuracy": _format_accuracy(overview.progress),
     }
@@ -83,7 +89,7 @@ def _format_row(overview: JobOverview) -> list[str]:
     cells = (
         job.run or job.id,
         job.submitter,
-        overview.state,
+        overview.state if overview.place is None else f"{overview.state} #{overview.place}",
         _format_resources(overview),
         _format_step(overview.progress),
         _format_accuracy(overview.progress),

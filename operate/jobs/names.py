@@ -5,27 +5,35 @@ from difflib import get_close_matches
 
 from conf.errors import QuorumError
 from conf.terminal import say
-from operate.jobs.client import FOLDER, JobInfo, JobsClient, JobUnknown, name_submitter
+from operate.jobs.client import FOLDER, FORGOTTEN, JobInfo, JobsClient, JobUnknown, name_submitter
+from operate.jobs.service_client import Client
 
 
-def find_job(client: JobsClient, name: str) -> JobInfo:
+def find_job(client: Client, name: str) -> JobInfo:
     """The job with this id, or else the job of the run with this name, whose id goes to stderr. Raises QuorumError."""
     try:
         return client.job(name)
     except JobUnknown:
-        job = _choose_job(select_jobs(client.jobs(), name))
+        job = _choose_job(select_jobs(client, name))
     say(f"job {job.id}")
     return job
 
 
-def select_jobs(jobs: Sequence[JobInfo], name: str) -> list[JobInfo]:
+def select_jobs(client: Client, name: str) -> list[JobInfo]:
     """The jobs that have this id or this run. Raises JobUnknown if there is none."""
-    selected = [job for job in jobs if name in (job.id, job.run)]
+    jobs = client.jobs()
+    selected = [job for job in jobs if job.is_called(name)]
     if selected:
         return selected
     similar = get_close_matches(name, {job.run or job.id for job in jobs}, n=1)
-    advice = f"did you mean {similar[0]}?" if similar else "`quorum jobs list` shows the cluster's jobs"
-    raise JobUnknown(f"a job or run {name} does not exist: {advice}")
+    advice = f"did you mean {similar[0]}?" if similar else "`quorum jobs list` shows the cluster's jobs."
+    if isinstance(client, JobsClient):
+        advice += f" {FORGOTTEN}"
+    raise JobUnknown(f"a job or run {name} does not exist: {advice.rstrip('.')}")
+
+
+def is_colleagues(job: JobInfo) -> bool:
+    return job.submitter not in (None, name_submitter())
 
 
 def _choose_job(jobs: Sequence[JobInfo]) -> JobInfo:

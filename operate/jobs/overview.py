@@ -9,8 +9,9 @@ from dataclasses import asdict, dataclass
 from typing import Any
 
 from conf.terminal import say
-from operate.jobs.client import CODE, FOLDER, JobInfo, JobsClient, JobsUnavailable, JobUnknown
+from operate.jobs.client import CODE, FOLDER, SERVICE_JOB, JobInfo, JobsClient, JobsUnavailable, JobUnknown
 from operate.jobs.progress import Progress, read_progress
+from operate.jobs.service_client import Client, ServedJob, ServiceClient
 from rollout.reservations import WAITING, Reservation, Resources, describe_resources, read_wait
 
 PARALLEL_REQUESTS = 8
@@ -26,8 +27,20 @@ class JobOverview:
     progress: Progress
 
     @property
+    def served(self) -> ServedJob | None:
+        """The job, if it is one of the trainer service."""
+        return self.job if isinstance(self.job, ServedJob) else None
+
+    @property
+    def place(self) -> int | None:
+        """Its place in the queue, from 1. Ray's own queue has no order."""
+        return self.served.view.place if self.served else None
+
+    @property
     def state(self) -> str:
         """Ray's status in lower case, or "waiting": for Ray, a job runs as soon as its driver does."""
+        if self.served:
+            return self.served.view.state
         return "waiting" if self.waiting else self.job.status.lower()
 
     def as_json(self) -> dict[str, Any]:
@@ -47,15 +60,20 @@ class JobOverview:
             "code": job.metadata.get(CODE),
             "command": job.entrypoint,
             "message": job.message,
+            "place": self.place,
+            "address": self.served.address if self.served else None,
+            "stopped_by": self.served.view.stopped_by if self.served else None,
         }
 
 
-def inspect_jobs(client: JobsClient, jobs: Sequence[JobInfo], *, with_progress: bool = True) -> list[JobOverview]:
+def inspect_jobs(client: Client, jobs: Sequence[JobInfo], *, with_progress: bool = True) -> list[JobOverview]:
     """An overview of each job, in order. Without progress, only the logs of jobs that may wait are downloaded."""
+    if isinstance(client, ServiceClient):
+        return [_inspect_served(job) for job in jobs if isinstance(job, ServedJob)]
     reservations = {} if all(job.ended for job in jobs) else _fetch_reservations(client)
 
     def inspect(job: JobInfo) -> JobOverview:
-        reservation = None if job.ended else reservations.get(job.id)
+        reservation = None if job.ended else reservations.get(job.metadata.get(SERVICE_JOB, job.id))
         may_wait = job.status == "RUNNING" and not (reservation and reservation.granted)
         log = _fetch_log(client, job) if may_wait or with_progress else ""
         return JobOverview(
@@ -67,6 +85,18 @@ def inspect_jobs(client: JobsClient, jobs: Sequence[JobInfo], *, with_progress: 
 
     with ThreadPoolExecutor(PARALLEL_REQUESTS) as pool:
         return list(pool.map(inspect, jobs))
+
+
+def _inspect_served(job: ServedJob) -> JobOverview:
+    view = job.view
+    progress = Progress(
+        stage=view.stage,
+        step=view.step,
+        steps=view.steps,
+        validation_accuracy=view.validation_accuracy,
+        score=view.score,
+    )
+    return JobOverview(job=job, resources=view.resources, waiting=view.waiting, progress=progress)
 
 
 def _describe_wait(log: str, reservation: Reservation | None) -> str | None:

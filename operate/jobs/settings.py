@@ -9,7 +9,7 @@ from pydantic import BaseModel
 from conf.errors import ConfigError
 from conf.load import load, quoted
 from conf.passwords import NO_PASSWORD
-from conf.paths import relative_paths, runs_bucket
+from conf.paths import path_settings, relative_paths, runs_bucket
 from conf.schema.benchmark import (
     BenchmarkConfig,
     BirdBenchmark,
@@ -24,7 +24,12 @@ from conf.schema.learner import PretrainedModel
 from conf.schema.root import TrainConfig
 from conf.shipped import SHIPPED
 from operate.jobs.functions import find_functions, write_setting
+from operate.jobs.service_client import find_service
 from records.model_folder import read_choice
+
+JobConfig = TrainConfig | BenchmarkConfig
+Paths = dict[str, str | tuple[str, ...]]
+"""Settings with their new values."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -32,7 +37,7 @@ class Kind:
     """A command that can be submitted as a job."""
 
     module: str
-    schema: type[BaseModel]
+    schema: type[JobConfig]
     primary: str
 
 
@@ -63,6 +68,10 @@ class JobSettings:
     """See `find_starter`."""
     functions: tuple[str, ...] = ()
     """The entries of reward.functions, if their files travel with the job."""
+    inputs: str | None = None
+    after: tuple[str, ...] = ()
+    reserves: bool = True
+    """These three are for the trainer service, as in `Submission`."""
 
 
 def take_address(overrides: Sequence[str]) -> tuple[str | None, list[str]]:
@@ -97,29 +106,31 @@ def choose_base(base: Path | None, address: str | None) -> Path | None:
     return None if address else Path.cwd()
 
 
-def prepare(kind: Kind, overrides: Sequence[str], base: Path | None) -> JobSettings:
+def prepare(kind: Kind, overrides: Sequence[str], base: Path | None, address: str | None = None) -> JobSettings:
     """Validates the settings here and completes them. Relative paths start at `base`. Without one, a training in
-    a bucket gets its inputs through that bucket. Raises QuorumError.
+    a bucket gets its inputs through that bucket, and any other job through the service at `address`. Raises
+    QuorumError.
     """
-    inside = [*overrides, ON_CLUSTER]
-    config = load(kind.schema, kind.primary, inside)
+    arguments = [*overrides, ON_CLUSTER]
+    config = load(kind.schema, kind.primary, arguments)
     specs = config.reward.function_specs if isinstance(config, TrainConfig) else []
     functions, must_send = find_functions(specs, base)
-    relative = relative_paths(config, base or Path.cwd())
-    key = runs_bucket(config)
-    if base is None and key is not None and isinstance(config, TrainConfig):
-        from operate.jobs.inputs import send_inputs  # slow to import
+    service, inputs = find_service(address), None
+    after: tuple[str, ...] = ()
+    if service is not None:
+        from operate.jobs.service_paths import locate_runs, place_on_head  # slow to import
 
-        relative = dict(send_inputs(config, key))
-    elif base is None and relative:
-        raise ConfigError(
-            f"{', '.join(relative)}: a relative path means another place on each machine: make it absolute, "
-            "or give --base FOLDER, a folder that every machine of the cluster sees"
-            + "; without such a folder, set run.dir=s3://BUCKET/FOLDER"
-            * isinstance(config, TrainConfig)
-        )
+        runs = locate_runs(config, service)
+        if runs.settings:
+            arguments, after = [*arguments, *_write_paths(runs.settings)], runs.after
+            config = load(kind.schema, kind.primary, arguments)
+    if service is not None and base is None and runs_bucket(config) is None:
+        placed = place_on_head(config, service)
+        paths, inputs = placed.settings, placed.inputs
+    else:
+        paths = _place_without_service(config, base)
     # The job's working directory is its package: what was relative is said again.
-    arguments = [*inside, *(f"++{name}={_written(path)}" for name, path in relative.items())]
+    arguments += _write_paths(paths)
     if functions:
         arguments.append(write_setting(functions))
     final = load(kind.schema, kind.primary, arguments)
@@ -130,7 +141,30 @@ def prepare(kind: Kind, overrides: Sequence[str], base: Path | None) -> JobSetti
         cpus=_cpus(final),
         starter=find_starter(final),
         functions=functions if must_send else (),
+        inputs=inputs,
+        after=after,
+        reserves=not isinstance(final, BenchmarkConfig) or final.model.path is not None,
     )
+
+
+def _place_without_service(config: JobConfig, base: Path | None) -> Paths:
+    for name, value in path_settings(config).items():
+        if value.startswith(("http://", "https://")):
+            raise ConfigError(f"{name}={value}: only a job of the trainer service can read a run by its address")
+    relative = relative_paths(config, base or Path.cwd())
+    key = runs_bucket(config)
+    if base is None and key is not None and isinstance(config, TrainConfig):
+        from operate.jobs.inputs import send_inputs  # slow to import
+
+        return send_inputs(config, key)
+    if base is None and relative:
+        raise ConfigError(
+            f"{', '.join(relative)}: a relative path means another place on each machine: make it absolute, "
+            "or give --base FOLDER, a folder that every machine of the cluster sees"
+            + "; without such a folder, set run.dir=s3://BUCKET/FOLDER" * isinstance(config, TrainConfig)
+            + ". A trainer service would take the files, but none answers at cluster.address with your token"
+        )
+    return relative
 
 
 def find_starter(config: BaseModel) -> str | None:
@@ -166,6 +200,10 @@ def _cpus(config: BaseModel) -> int:
         return rollout.workers * rollout.engine.threads + learner.ranks * learner.threads
     assert isinstance(config, BenchmarkConfig)
     return config.workers * (1 if config.cluster.accelerator == "gpu" else config.engine.threads)
+
+
+def _write_paths(paths: Paths) -> list[str]:
+    return [f"++{name}={_written(path)}" for name, path in paths.items()]
 
 
 def _written(path: str | tuple[str, ...]) -> str:

@@ -1,4 +1,4 @@
-"""Packs the source and submits a job to Ray.
+"""Packs the source and submits a job, to Ray or to the trainer service.
 
 The package is the source of the job's own Python package and of those below it, without runs, caches, environments,
 data or weights. It is refused above MAX_BYTES, so that a large file is noticed here and not on the cluster. The same
@@ -10,19 +10,22 @@ the cluster's nodes, never into a job, because the dashboard shows a job's envir
 
 import json
 import os
-import re
 import secrets
 import shlex
 import shutil
 import tempfile
 import time
+import zipfile
 from collections.abc import Callable, Sequence
+from dataclasses import replace
 from datetime import datetime
 from pathlib import Path
 
 from conf import PACKAGES
 from conf.errors import QuorumError
 from conf.options import FOLDER as CONF
+from conf.web.run_address import make_plain
+from conf.web.service_connection import ServiceRefused, ServiceUnavailable
 from operate.jobs.client import (
     ARGUMENTS,
     CODE,
@@ -32,9 +35,13 @@ from operate.jobs.client import (
     JobsClient,
     JobsUnavailable,
     JobUnknown,
+    RayJob,
     name_submitter,
 )
 from operate.jobs.functions import pack_functions
+from operate.jobs.service.messages import Submission
+from operate.jobs.service_client import ServiceClient
+from operate.jobs.settings import JobSettings
 from records.index.register import CODE_VERSION, JOB_ID, code_version
 from rollout.models.starter import SHIPPED, list_starter_files, starter_file
 
@@ -128,34 +135,89 @@ def submit(
     functions: Sequence[str] = (),
 ) -> str:
     """Submits `python -m module arguments`. Returns the job's id. Raises SubmitFailed, PackageTooLarge."""
-    # Ray puts the id into addresses and into names of files.
-    plain = re.sub(r"[^A-Za-z0-9._-]", "-", name).strip("-.") or "job"
-    identity = f"{plain}-{datetime.now():%m%d-%H%M%S}-{secrets.token_hex(2)}"
-    code = code_version(CONF.parent)
-    variables = {CODE_VERSION: code, JOB_ID: identity, "RAY_JOB_STOP_WAIT_TIME_S": str(STOP_WAIT_S)}
+    command = [python, module, *arguments]
     with tempfile.TemporaryDirectory(prefix="quorum-package-") as package:
         stage(CONF.parent, Path(package), module, starter)
-        packed = stage_functions(functions, Path(package))
-        metadata = {
-            ARGUMENTS: json.dumps([python, module, *arguments]),
-            FOLDER: folder,
-            CODE: code,
-            RUN: name,
-            SUBMITTER: name_submitter(),
-        }
+        job = describe_job(
+            name_job(name),
+            command=command,
+            name=name,
+            folder=folder,
+            code=code_version(CONF.parent),
+            submitter=name_submitter(),
+            packed=stage_functions(functions, Path(package)),
+        )
         if functions:
-            metadata[FUNCTIONS] = json.dumps(functions)
-        job = {
-            "entrypoint": shlex.join([python, "-m", module, *arguments, *packed]),
-            "submission_id": identity,
-            "runtime_env": {"working_dir": package, "env_vars": variables},
-            "metadata": metadata,
-        }
+            job = replace(job, metadata=job.metadata | {FUNCTIONS: json.dumps(functions)})
         try:
             with JobsClient(address).connection() as client:
-                return submit_when_ready(lambda: client.submit_job(**job))
+                return submit_when_ready(lambda: client.submit_job(**job.write_arguments(Path(package))))
         except (JobsUnavailable, JobUnknown) as error:
             raise SubmitFailed(f"{address} did not take the job: {error}") from error
+
+
+def submit_to_service(service: ServiceClient, *, python: str, module: str, settings: JobSettings) -> str:
+    """Returns the job's id when the service has recorded it. Raises SubmitFailed, PackageTooLarge."""
+    identity = name_job(settings.name)
+    with tempfile.TemporaryDirectory(prefix="quorum-package-") as scratch:
+        package = Path(scratch, "source")
+        stage(CONF.parent, package, module, settings.starter)
+        packed = stage_functions(settings.functions, package)
+        try:
+            submission = Submission(
+                python=python,
+                module=module,
+                arguments=(*settings.arguments, *packed),
+                run=settings.name,
+                results=settings.folder,
+                submitter=name_submitter(),
+                code=code_version(CONF.parent),
+                package=service.send_file(_zip_folder(package)),
+                inputs=settings.inputs,
+                service=service.address,
+                after=settings.after,
+                reserves=settings.reserves,
+            )
+            return service.submit(identity, submission).id
+        except ServiceRefused as error:
+            raise SubmitFailed(f"{service.address} did not take the job: {error}") from error
+        except ServiceUnavailable as error:
+            raise SubmitFailed(f"{error}; `quorum jobs status {identity}` says whether it has taken the job") from error
+
+
+def name_job(run: str) -> str:
+    """A new id. Ray puts it into addresses and into names of files."""
+    return f"{make_plain(run)}-{datetime.now():%m%d-%H%M%S}-{secrets.token_hex(2)}"
+
+
+def describe_job(
+    identity: str,
+    *,
+    command: Sequence[str],
+    name: str,
+    folder: str,
+    code: str,
+    submitter: str,
+    packed: Sequence[str] = (),
+) -> RayJob:
+    """`command` is the interpreter, the module and its arguments. `packed` are those of `stage_functions`."""
+    python, module, *arguments = command
+    return RayJob(
+        id=identity,
+        entrypoint=shlex.join([python, "-m", module, *arguments, *packed]),
+        variables={CODE_VERSION: code, JOB_ID: identity, "RAY_JOB_STOP_WAIT_TIME_S": str(STOP_WAIT_S)},
+        metadata={ARGUMENTS: json.dumps(command), FOLDER: folder, CODE: code, RUN: name, SUBMITTER: submitter},
+    )
+
+
+def _zip_folder(folder: Path) -> Path:
+    """The file has no times in it, so the same source is uploaded once."""
+    archive = folder.with_suffix(".zip")
+    with zipfile.ZipFile(archive, "w") as written:
+        for file in sorted(filter(Path.is_file, folder.rglob("*"))):
+            entry = zipfile.ZipInfo(file.relative_to(folder).as_posix())
+            written.writestr(entry, file.read_bytes(), zipfile.ZIP_DEFLATED, compresslevel=1)
+    return archive
 
 
 def submit_when_ready(submit_job: Callable[[], str]) -> str:

@@ -44,7 +44,7 @@ def prepare_sweep(typed: Sequence[str], base: Path | None) -> tuple[str | None, 
     jobs = []
     for line in name_runs(lines, found):
         overrides = [setting for setting in line.settings if setting != ON_CLUSTER]
-        settings = prepare(TRAINING, overrides, choose_base(base, address))
+        settings = prepare(TRAINING, overrides, choose_base(base, address), address)
         jobs.append(SweepJob(settings=settings, config=load(TrainConfig, TRAINING.primary, settings.arguments)))
     check_sweep([job.config for job in jobs])
     return address, jobs

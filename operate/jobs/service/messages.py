@@ -6,6 +6,7 @@ from pydantic import AfterValidator, BaseModel, ConfigDict, Field
 
 from conf.web.run_address import NAME
 
+Kind = Literal["training", "benchmark", "other"]
 Status = Literal["PENDING", "RUNNING", "SUCCEEDED", "FAILED", "STOPPED"]
 State = Literal["waiting", "starting", "running", "stopping", "succeeded", "failed", "stopped"]
 
@@ -23,7 +24,9 @@ Digest = Annotated[str, Field(pattern=r"^[0-9a-f]{64}$", description="The SHA-25
 
 
 class Message(BaseModel):
-    model_config = ConfigDict(frozen=True, extra="forbid", use_attribute_docstrings=True)
+    """A client passes over the fields that a later service has added."""
+
+    model_config = ConfigDict(frozen=True, use_attribute_docstrings=True)
 
 
 class About(Message):
@@ -37,6 +40,8 @@ class About(Message):
 
 class Submission(Message):
     """A job that runs `python -m module arguments`, in the unpacked package."""
+
+    model_config = ConfigDict(extra="forbid")
 
     python: Label = "python"
     module: Label
@@ -60,6 +65,12 @@ class Submission(Message):
     reserves: bool = True
     """False for a job that asks for no GPU or CPU, so that no other job waits for it to ask."""
 
+    @property
+    def kind(self) -> Kind:
+        if self.module == "trainer":
+            return "training"
+        return "benchmark" if self.module.startswith("benchmarks.") else "other"
+
 
 class JobView(Message):
     """The present state of a job."""
@@ -68,7 +79,7 @@ class JobView(Message):
     run: str
     path: str
     """The run's address below that of the service, such as /runs/NAME."""
-    kind: Literal["training", "benchmark", "other"]
+    kind: Kind
     submitter: str
     state: State
     """A job is starting while its driver checks the data, before it asks for its turn."""
@@ -84,7 +95,9 @@ class JobView(Message):
     step: int | None
     steps: int | None
     validation_accuracy: float | None
-    """Of the latest evaluation, or a benchmark's score."""
+    """Of a training's latest evaluation."""
+    score: float | None
+    """The main result of a finished benchmark."""
     submitted_s: float
     started_s: float | None
     """When it first had its resources."""
@@ -126,6 +139,18 @@ class FileStamp(Message):
     size: int
     changed_s: int
     """The time of the last change, in whole seconds."""
+
+
+class FileStamps(Message):
+    files: list[FileStamp]
+
+
+class Shared(Message):
+    shared: bool
+
+
+class Digests(Message):
+    digests: list[Digest]
 
 
 class Problem(Message):

@@ -38,7 +38,9 @@ def load(*settings, **keywords):
 
 
 def test_the_public_names():
-    names = "QuorumError bench compute_score load load_config open_scorer reward_function sft train".split()
+    names = (
+        "QuorumError bench compute_score find_job load load_config open_scorer reward_function sft submit train".split()
+    )
     assert quorum.__all__ == names
     assert {*names, "__version__"} <= set(dir(quorum))
     assert quorum.__version__ == tomllib.loads((ROOT / "pyproject.toml").read_text())["project"]["version"]

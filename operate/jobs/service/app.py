@@ -1,0 +1,93 @@
+"""Puts the routes of the trainer service together, behind the cluster's token."""
+
+from importlib import metadata
+from typing import Any
+
+from fastapi import FastAPI, HTTPException, Request
+from fastapi.exceptions import RequestValidationError
+from fastapi.openapi.utils import get_openapi
+from fastapi.responses import JSONResponse
+
+from conf.errors import QuorumError
+from conf.web.access import Access
+from conf.web.guard import Application, HttpGuard
+from operate.jobs.service.dispatcher import Dispatcher
+from operate.jobs.service.job_files import locate_results
+from operate.jobs.service.job_routes import UPLOADS, add_job_routes, add_list_route, add_upload_routes
+from operate.jobs.service.messages import Problem
+from operate.jobs.service.queue import JobQueue
+from operate.jobs.service.run_routes import add_run_routes
+from operate.jobs.service.served_run import FindRun, ServedRun
+from operate.jobs.service.uploads import UploadRefused
+
+MAX_BODY_BYTES = 16 * 2**20
+"""Of every request but an upload."""
+HEALTH, DESCRIPTION = "/health", "/openapi.json"
+_PROBLEMS = {
+    400: "The request cannot be read.",
+    401: "The cluster's token is missing or wrong.",
+    404: "There is no such job, run or file.",
+    408: "The request did not arrive in time.",
+    409: "The request conflicts with a job, a run or the service's disk.",
+    413: "The request is too large.",
+    422: "A value is unfit.",
+}
+
+
+def build_app(queue: JobQueue, dispatcher: Dispatcher, *, host: str, port: int, token: str) -> Application:
+    app = FastAPI(
+        title="Quorum's trainer service",
+        version=metadata.version("quorum-sql"),
+        openapi_url=DESCRIPTION,
+        docs_url=None,  # these two pages load their scripts from the internet
+        redoc_url=None,
+        responses={status: {"model": Problem, "description": text} for status, text in _PROBLEMS.items()},
+    )
+    for kind in (QuorumError, OSError, RequestValidationError):
+        app.add_exception_handler(kind, _describe_refusal)
+
+    @app.get(HEALTH, tags=["service"])
+    def check_health() -> dict[str, str]:
+        """Answers while the service runs, also if Ray does not."""
+        return {"status": "ok"}
+
+    add_list_route(app, queue, dispatcher)
+    add_job_routes(app, queue, dispatcher)
+    add_upload_routes(app, queue)
+    find_run = _build_finder(queue)
+    add_run_routes(app, find_run)
+    access = Access(host=host, port=port, tokens=(token,), open_paths=(HEALTH, DESCRIPTION))
+    app.openapi_schema = _describe_routes(app, access)
+    return HttpGuard(app, access=access, max_body_bytes=MAX_BODY_BYTES, streamed_below=UPLOADS)
+
+
+def _build_finder(queue: JobQueue) -> FindRun:
+    def find_run(name: str) -> ServedRun:
+        jobs = [job for job in queue.store.list_jobs() if job.run_name == name]
+        if not jobs:
+            raise HTTPException(404, f"the service has no run {name}: `quorum jobs list` shows its jobs")
+        folder = locate_results(jobs[-1].submission.results)
+        return ServedRun(name=name, folder=folder, has_ended=all(job.outcome is not None for job in jobs))
+
+    return find_run
+
+
+def _describe_refusal(request: Request, error: Exception) -> JSONResponse:
+    status, reason = 409, str(error)
+    if isinstance(error, UploadRefused):
+        status = error.status
+    elif isinstance(error, RequestValidationError):
+        problems = (f"{'.'.join(map(str, problem['loc']))}: {problem['msg']}" for problem in error.errors())
+        status, reason = 422, "; ".join(problems)
+    # A reason may quote half of a surrogate pair from the request.
+    return JSONResponse({"detail": reason.encode(errors="replace").decode()}, status)
+
+
+def _describe_routes(app: FastAPI, access: Access) -> dict[str, Any]:
+    """FastAPI's description, with the token, of which it does not know."""
+    description = get_openapi(title=app.title, version=app.version, routes=app.routes)
+    description["components"]["securitySchemes"] = {"token": {"type": "http", "scheme": "bearer"}}
+    for path, operations in description["paths"].items():
+        for operation in operations.values():
+            operation["security"] = [] if path in access.open_paths else [{"token": []}]
+    return description

@@ -1,0 +1,66 @@
+"""Decides whose turn it is, and which jobs get a driver. It reads no file and no clock.
+
+Jobs start in their order. A job that waits for machines, for another's SFT stage or for another's model steps aside,
+and keeps its place. A driver takes memory on the head, so only a few jobs have one before they hold resources.
+"""
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+from typing import Literal
+
+from rollout.turns import Phase, Reply
+
+FRONT_DRIVERS = 3
+"""So many jobs at the front of the queue have a driver."""
+ASIDE_DRIVERS = 4
+"""So many of the jobs that have stepped aside keep theirs. The others are parked without one."""
+_AT_FRONT = ("queued", "preparing", "asking", "growing")
+_ASIDE = ("machines", "stage")
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class Standing:
+    """Where an unfinished job stands."""
+
+    job: str
+    phase: Phase | Literal["queued", "deferred"]
+    """Without a driver, a job is queued, or deferred while a driver would be of no use."""
+    is_expected: bool = True
+    """False if it has not asked for its turn, and is not likely to do so soon."""
+    shape: str = ""
+    serial: str = ""
+    reason: str | None = None
+
+    @property
+    def blocks(self) -> bool:
+        """Whether later jobs must not even ask Ray."""
+        return self.phase == "asking" or (self.phase in ("queued", "preparing") and self.is_expected)
+
+    def has_claim_before(self, later: "Standing") -> bool:
+        """Whether `later` must give back what it gets. It may still ask Ray, so that machines start for both."""
+        return self.phase == "growing" or (self.phase == "machines" and self.shape == later.shape)
+
+
+def reply_to(asking: Standing, queue: Sequence[Standing]) -> Reply:
+    """`queue` has all unfinished jobs in their order."""
+    earlier = queue[: queue.index(asking)]
+    blockers = [standing.job for standing in earlier if standing.blocks]
+    claimants = blockers or [standing.job for standing in earlier if standing.has_claim_before(asking)]
+    return Reply(
+        serial=asking.serial,
+        may_reserve=not blockers,
+        may_keep=not claimants,
+        behind=claimants[-1] if claimants else None,
+    )
+
+
+def choose_launches(queue: Sequence[Standing]) -> list[str]:
+    """The jobs that get a driver now."""
+    front = [standing for standing in queue if standing.phase in _AT_FRONT][:FRONT_DRIVERS]
+    return [standing.job for standing in front if standing.phase == "queued"]
+
+
+def split_aside(queue: Sequence[Standing]) -> tuple[list[Standing], list[Standing]]:
+    """Of the jobs that have stepped aside, those that keep their drivers, and those to park."""
+    aside = [standing for standing in queue if standing.phase in _ASIDE]
+    return aside[:ASIDE_DRIVERS], aside[ASIDE_DRIVERS:]

@@ -1,0 +1,76 @@
+"""Says how jobs stand, from their records and from what their drivers have last told the dispatcher."""
+
+import shlex
+from collections.abc import Sequence
+from dataclasses import asdict
+
+from operate.jobs.service.dispatcher import Dispatcher
+from operate.jobs.service.messages import JobView, State
+from operate.jobs.service.order import Standing
+from operate.jobs.service.store import JobRecord
+from rollout.reservations import WAITING
+
+_ENDED: dict[str, State] = {"SUCCEEDED": "succeeded", "FAILED": "failed", "STOPPED": "stopped"}
+
+
+class Views:
+    """The jobs at one moment."""
+
+    def __init__(self, unfinished: Sequence[JobRecord], dispatcher: Dispatcher) -> None:
+        """`unfinished` is in the order of the queue."""
+        self._standings, self._requests, self._trouble = dispatcher.standings, dispatcher.requests, dispatcher.trouble
+        in_line = [job.id for job in unfinished if self.read_state(job) in ("waiting", "starting")]
+        self._places = {identity: place for place, identity in enumerate(in_line, start=1)}
+
+    def read_state(self, job: JobRecord) -> State:
+        if job.outcome is not None:
+            return _ENDED[job.outcome]
+        if job.stopped_by is not None:
+            return "stopping"
+        if not job.has_driver or self._trouble is not None:
+            return "waiting"
+        phase = self._find_standing(job).phase
+        if phase == "holding" or (phase == "preparing" and not job.submission.reserves):
+            return "running"
+        return "starting" if phase in ("queued", "preparing") else "waiting"
+
+    def rank(self, job: JobRecord) -> tuple[int, float]:
+        """Sorts running jobs first, then the queue, then the ended ones with the newest first."""
+        if job.outcome is not None:
+            return 2, -(job.ended_s or 0.0)
+        return int(job.id in self._places), job.sequence
+
+    def view(self, job: JobRecord) -> JobView:
+        submission, state = job.submission, self.read_state(job)
+        request = self._requests.get(job.id) if job.has_driver else None
+        return JobView(
+            id=job.id,
+            run=submission.run,
+            path=f"/runs/{job.run_name}",
+            kind=submission.kind,
+            submitter=submission.submitter,
+            state=state,
+            status=job.outcome or ("RUNNING" if job.has_driver and self._trouble is None else "PENDING"),
+            place=self._places.get(job.id),
+            waiting=WAITING + self._explain_wait(job) if state == "waiting" else None,
+            resources=request.resources if request else {},
+            **asdict(job.progress),
+            submitted_s=job.submitted_s,
+            started_s=job.started_s,
+            ended_s=job.ended_s,
+            interruptions=job.interruptions,
+            stopped_by=job.stopped_by,
+            results=submission.results,
+            code=submission.code,
+            command=shlex.join([submission.python, "-m", submission.module, *submission.arguments]),
+            message=job.message,
+        )
+
+    def _find_standing(self, job: JobRecord) -> Standing:
+        """The dispatcher has not seen a job that is just submitted."""
+        return self._standings.get(job.id) or Standing(job=job.id, phase="queued")
+
+    def _explain_wait(self, job: JobRecord) -> str:
+        if self._trouble is not None:
+            return f"Ray ({self._trouble})"
+        return self._find_standing(job).reason or "its turn"
