@@ -38,12 +38,14 @@ from rollout.prompt.tokenizer import load_tokenizer, open_tokenizer
 from rollout.replayed_lengths import read_lengths
 from rollout.tasks import DataError, TaskSet, load_tasks
 from rollout.tasks.check import check_agreement
+from rollout.weights.transport import choose_transport
 from trainer.answer_rounding import pin_rounding, select_rounding_fact
 from trainer.checks.model_check import check_policy
 from trainer.checks.notice_watch import warn_of_random_base
 from trainer.data import check_heldout
 from trainer.evaluation.known_questions import set_unanswerable_aside
 from trainer.function_releases import select_function_facts
+from trainer.learner.allocator import describe_unshareable
 from trainer.link import fit_selector, teachable
 from trainer.model_commit import COMMIT_OF, find_begun_folder, find_commit
 from trainer.plan.machine import check_data_memory, check_disk_early, check_gpu, check_plan
@@ -157,6 +159,8 @@ def check_inputs(config: TrainConfig, inputs: Inputs, console: RunConsole, *, sf
     check_known_answers(config, inputs.tasks)
     if not sft_alone and (warning := describe_float32_rate(config.learner)):
         logger.warning(warning)
+    if choose_transport(config) == "ipc" and (notice := describe_unshareable()):
+        logger.info(notice)
     # A read-only cache is enough when it holds the SFT stage, and on a cluster another machine and perhaps another user
     # writes it. trainer/sft/stage.py checks again before an SFT stage begins.
     cache = Path(config.sft.cache)

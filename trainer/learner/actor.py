@@ -24,6 +24,8 @@ from rollout.weights.handle import Incarnation
 from rollout.weights.transport import nccl_environment
 from trainer.batch.pass_limit import PassTrial
 from trainer.batch.sequences import TrainingSequence
+from trainer.learner.allocator import allow_expandable_segments as allow_expandable_segments
+from trainer.learner.allocator import set_up_allocator
 from trainer.learner.spec import LearnerSpec, Rendezvous, UpdateOutcome
 from trainer.weights.sender import reserve_address
 
@@ -62,12 +64,6 @@ def rank_options(config: LearnerConfig, cluster: ClusterConfig, *, beside_engine
     if cluster.accelerator == "gpu":
         return options | {"num_cpus": 1, "num_gpus": cluster.learner_gpus}
     return options | {"num_cpus": 0 if cluster.address is None else config.threads}
-
-
-def allow_expandable_segments() -> None:
-    """Sets up torch's allocator, unless the user has done so. Call it before the process uses its GPU."""
-    if "PYTORCH_ALLOC_CONF" not in os.environ:
-        os.environ.setdefault("PYTORCH_CUDA_ALLOC_CONF", "expandable_segments:True")
 
 
 def import_rank() -> None:
@@ -122,8 +118,8 @@ class LearnerActor:
         check_same_code()
         if spec.device == "cpu":
             os.nice(_NICENESS)
-        if spec.expandable_segments:
-            allow_expandable_segments()
+        else:
+            set_up_allocator(expandable=spec.expandable_segments)
         # A rank loads a reference only for a KL term. One that is the policy stays equal to it.
         needed = spec.algo.kl.coefficient > 0 or spec.reference == spec.policy
         reference = fetch_folder(spec.reference) if spec.reference and needed else spec.reference

@@ -14,7 +14,7 @@ from rewards.same_code import check_same_code
 from rollout.tasks import TaskSet
 from rollout.weights.handle import Incarnation
 from rollout.weights.transport import sends_adapters
-from trainer.learner.actor import allow_expandable_segments
+from trainer.learner.allocator import set_up_allocator
 from trainer.services import can_expand_segments, weight_sender
 from trainer.sft.progress import MemoryChannel
 from trainer.weights.sender import WeightSender
@@ -46,8 +46,8 @@ class SftProcess:
 
     def __init__(self, config: TrainConfig, tasks: TaskSet, name: str, pass_limit: int | None = None) -> None:
         check_same_code()
-        if can_expand_segments(config):
-            allow_expandable_segments()
+        if config.cluster.accelerator == "gpu":
+            set_up_allocator(expandable=can_expand_segments(config))
         tune = import_stage()
         self._config = config
         self._model: PreTrainedModel | None = None
