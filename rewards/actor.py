@@ -19,6 +19,7 @@ from rewards.builder import open_scorer
 from rewards.carriers import ScoreRequest
 from rewards.components.memory.trace import VerifiedTrace
 from rewards.ray_calls import CallErrors, answer
+from rewards.ray_cards import find_own_cards, show_cards
 from rewards.ray_nodes import choose_scoring_nodes, keep_preferred, near_options, select_nodes
 from rewards.replica import ActorCannotStart, ActorFailed, ActorGone, PortFactory, Reply
 from rewards.same_code import check_same_code
@@ -70,31 +71,55 @@ class RewardActor:
 def ray_actors(config: RewardConfig) -> PortFactory:
     """Makes reward actors. Ray must be initialised."""
     made = itertools.count()
-    return lambda: RayActorPort(config, replaces=next(made) >= config.server.actors)
+
+    def make_port() -> RayActorPort:
+        number = next(made)
+        return RayActorPort(config, replaces=number >= config.server.actors, number=number)
+
+    return make_port
 
 
-def _place(config: RewardConfig, *, replaces: bool) -> dict[str, Any]:
-    """Options that choose the actor's machine. They are made for each actor, since machines come and go."""
+def choose_device(config: RewardConfig) -> str:
+    """Where the memory's embedder is asked to run: cpu, auto, or a device of torch."""
     embedder = config.memory.embedder
-    device = embedder.device if embedder.type in ("transformers", "sentence_transformers") else "cpu"
-    wants_gpu = config.memory.enabled and (device != "cpu" or embedder.type == "vllm")
+    if not config.memory.enabled:
+        return "cpu"
+    if embedder.type in ("transformers", "sentence_transformers"):
+        return embedder.device
+    return "cuda" if embedder.type == "vllm" else "cpu"
+
+
+def _place(config: RewardConfig, *, replaces: bool, number: int = 0) -> dict[str, Any]:
+    """Options that choose the actor's machine and GPUs. They are made for each actor, since machines come and go."""
+    device, cards = choose_device(config), find_own_cards()
     living = {node["NodeID"]: node for node in ray.nodes() if node["Alive"]}
-    chosen = choose_scoring_nodes(list(living.values()), gpu=wants_gpu)
+    chosen = choose_scoring_nodes(list(living.values()), gpu=device != "cpu")
+    with_gpu = [node for node in chosen if device != "cpu" and living[node]["Resources"].get("GPU")]
+    if cards is not None:
+        if own := [node for node in with_gpu if node in cards]:
+            node = own[number % len(own)]  # so a replacement tries another machine, if the job has one
+            return select_nodes([node]) | show_cards(cards[node])
+        if with_gpu and device != "auto":  # the job has no GPU near the databases, so its actors take a free one
+            return select_nodes(with_gpu) | {"num_gpus": 1 / config.server.actors}
+        chosen, with_gpu = choose_scoring_nodes(list(living.values()), gpu=False), []
+    if device == "auto" and not with_gpu:
+        logger.warning(
+            "no machine with a GPU of this job sees the databases, so the memory reward may embed on a CPU, which is "
+            "slow: share them with one, or set reward.memory.value=by_question"
+        )
     if not replaces:  # the job's own machine may be the one that was lost
         chosen = keep_preferred(chosen)
-    if wants_gpu and device == "auto" and not any(living[one]["Resources"].get("GPU") for one in chosen):
-        logger.warning(
-            "no machine with a GPU sees the databases, so the memory reward may embed on a CPU, which is slow: share "
-            "them with one, or set reward.memory.value=by_question"
-        )
-    return select_nodes(chosen) if 0 < len(chosen) < len(living) else near_options()
+    options = select_nodes(chosen) if 0 < len(chosen) < len(living) else near_options()
+    return options if cards is None else options | show_cards(())
 
 
 class RayActorPort:
     """The driver's handle to one actor. The process starts at once, and the first call waits until it is ready."""
 
-    def __init__(self, config: RewardConfig, *, replaces: bool = False) -> None:
-        actor: Any = ray.remote(**OPTIONS, **_place(config, replaces=replaces))(RewardActor).remote(config)
+    def __init__(self, config: RewardConfig, *, replaces: bool = False, number: int = 0) -> None:
+        """`number` counts the actors of one client."""
+        place = _place(config, replaces=replaces, number=number)
+        actor: Any = ray.remote(**OPTIONS, **place)(RewardActor).remote(config)
         self._actor = actor
         self._progress = actor.progress.options(concurrency_group=WATCHED)
         self._methods = {

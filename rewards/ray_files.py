@@ -17,6 +17,7 @@ from pathlib import Path
 from typing import IO, Any
 
 from conf.errors import QuorumError, first_line
+from rewards.ray_cards import show_cards
 from rewards.same_code import VARIABLE
 
 ACTOR = "quorum-files"
@@ -72,7 +73,7 @@ def offer_files() -> Any:
 
     here = NodeAffinitySchedulingStrategy(ray.get_runtime_context().get_node_id(), soft=False)
     actor = ray.remote(num_cpus=0, max_concurrency=4, max_restarts=-1, max_task_retries=2)(DriverFiles)
-    return actor.options(name=ACTOR, scheduling_strategy=here).remote()
+    return actor.options(name=ACTOR, scheduling_strategy=here, **show_cards(())).remote()
 
 
 def fetch_folder(folder: str) -> str:

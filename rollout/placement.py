@@ -1,18 +1,21 @@
 """Gives a job on a cluster all its resources or none, as one placement group of Ray.
 
-Each engine and each learner rank has its bundle there, and so has whatever replaces it. Ray frees the group when the
-driver ends, however it ends. If a machine is lost, Ray places its bundles again, before those of waiting jobs.
+Each engine and each learner rank has its bundle there, and so has whatever replaces it. A bundle holds whole GPUs,
+because Ray limits no memory: processes that ask for a part of one share it only within their job. Ray frees the group
+when the driver ends, however it ends. If a machine is lost, Ray places its bundles again, before those of waiting jobs.
 
 A private Ray has one job and needs no group. Without one, the functions here change nothing.
 """
 
 import asyncio
 import logging
+import math
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, field, replace
 from typing import Any
 
+from rewards.ray_cards import Cards, ask_for_cards, offer_cards
 from rewards.ray_nodes import NODE_LABEL, node_answers, prefer_nodes
 from rollout.autoscaler import Scaling, ask_autoscaler
 from rollout.capacity import read_capacity
@@ -27,6 +30,7 @@ EXPLAIN_S = 2.0
 """Pause between two looks at the whole cluster, seconds."""
 SETTLE_S = 5.0
 """How long Ray may take to move a lost bundle to a machine that is free, seconds."""
+_ROUNDING = 1e-9
 _open: list["Placement"] = []
 """The placement of this driver, if it has one."""
 
@@ -50,22 +54,47 @@ class Demand:
         processes = (*self.engines, *self.ranks)
         if self.one_device:
             return [add_resources(processes) | {"GPU": 1.0}]
-        return [add_resources([process]) for process in processes]
+        members: dict[int, list[Resources]] = {}
+        for bundle, process in zip(self._assign_bundles(), processes, strict=True):
+            members.setdefault(bundle, []).append(process)
+        return [_round_up_gpus(add_resources(together)) for together in members.values()]
 
     def select_nodes(self, avoid: Sequence[str]) -> list[dict[str, str]]:
         """Ray's label selector for each bundle. No bundle may lie on the nodes with the ids `avoid`."""
         selectors = []
+        with_rank = self._assign_bundles()[len(self.engines) :]
         for bundle in range(len(self.bundles)):
-            has_rank = bundle >= self.rank_bundle(0)
-            avoided = (*avoid, *(self.ranks_avoid if has_rank else ()))
+            avoided = (*avoid, *(self.ranks_avoid if bundle in with_rank else ()))
             selectors.append({NODE_LABEL: f"!in({','.join(avoided)})"} if avoided else {})
         return selectors
 
     def engine_bundle(self, worker: int) -> int:
-        return 0 if self.one_device else worker
+        return self._assign_bundles()[worker]
 
     def rank_bundle(self, rank: int) -> int:
-        return 0 if self.one_device else len(self.engines) + rank
+        return self._assign_bundles()[len(self.engines) + rank]
+
+    def _assign_bundles(self) -> list[int]:
+        """The bundle of each engine, and then of each rank. A part of a GPU goes to the first that has room for it."""
+        processes = (*self.engines, *self.ranks)
+        if self.one_device:
+            return [0] * len(processes)
+        rooms: list[float] = []
+        assigned = []
+        for process in processes:
+            share = process.get("GPU", 0.0)
+            bundle = next((place for place, room in enumerate(rooms) if 0 < share <= room + _ROUNDING), len(rooms))
+            if bundle == len(rooms):
+                rooms.append(math.ceil(share))
+            rooms[bundle] -= share
+            assigned.append(bundle)
+        return assigned
+
+
+def _round_up_gpus(resources: dict[str, float]) -> dict[str, float]:
+    if "GPU" not in resources:
+        return resources
+    return resources | {"GPU": float(math.ceil(resources["GPU"] - _ROUNDING))}
 
 
 def resources_of(options: Mapping[str, Any]) -> Resources:
@@ -83,6 +112,8 @@ class Placement:
         self.demand: Demand | None = None
         """What the job holds or waits for."""
         self.turn = Turn()
+        self._cards: dict[int, tuple[str, list[str]]] = {}
+        """The node and the GPUs of each bundle that has some."""
 
     async def reserve(self, demand: Demand, *, avoid: Sequence[str] = ()) -> None:
         """Gives back what the job holds, and waits until it has all of `demand`, on other nodes than those with the
@@ -105,8 +136,8 @@ class Placement:
                 break
             self.release()
             await asyncio.sleep(SETTLE_S)  # for Ray to give it to the earlier job
-        prefer_nodes(self.list_nodes())
         log.end(f"got {describe_resources(resources)}")
+        await self._settle()
 
     async def _wait_for_group(self, log: WaitLog, limit: WaitLimit, avoid: Sequence[str]) -> None:
         group_id = self._group.id.hex()
@@ -135,7 +166,7 @@ class Placement:
             while await self._is_whole_within(SETTLE_S) and asyncio.get_running_loop().time() < deadline:
                 if reached.done():
                     reached.result()
-                    prefer_nodes(self.list_nodes())
+                    await self._settle()
                     return
                 await asyncio.sleep(POLL_S)
         finally:
@@ -165,6 +196,15 @@ class Placement:
         """The id of each bundle's node."""
         return [node for _, node in sorted(self._describe()["bundles_to_node_id"].items())]
 
+    def list_cards(self) -> Cards:
+        """The job's GPUs. Those of a bundle that Ray has moved are left out until `restore`."""
+        nodes = self.list_nodes()
+        cards: dict[str, list[str]] = {}
+        for bundle, (node, held) in sorted(self._cards.items()):
+            if nodes[bundle] == node:
+                cards.setdefault(node, []).extend(held)
+        return cards
+
     def options(self, bundle: int) -> dict[str, Any]:
         """Options that put an actor into a bundle."""
         from ray.util.scheduling_strategies import PlacementGroupSchedulingStrategy
@@ -176,9 +216,19 @@ class Placement:
         import ray
 
         group, self._group, self.demand = self._group, None, None
+        self._cards = {}
         prefer_nodes([])
+        offer_cards(None)
         if group is not None:
             ray.util.remove_placement_group(group)
+
+    async def _settle(self) -> None:
+        """Tells the reward actors where the job is. No actor may use the bundles yet."""
+        assert self.demand is not None
+        prefer_nodes(self.list_nodes())
+        gpus = {bundle: held["GPU"] for bundle, held in enumerate(self.demand.bundles) if "GPU" in held}
+        self._cards = await ask_for_cards({one: self.options(one) | {"num_gpus": gpus[one]} for one in gpus})
+        offer_cards(self.list_cards)
 
     async def _reach(self, bundles: Sequence[int]) -> None:
         """Returns when the machine of each bundle answers. Ray takes a minute to give up a silent machine, and an actor

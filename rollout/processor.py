@@ -47,8 +47,10 @@ def cpu_environment(*, local: bool) -> dict[str, str]:
 
 
 def training_environment(*, local: bool, adapters: bool = False) -> dict[str, str]:
-    """`cpu_environment` for a process that trains, with or without `adapters`."""
-    variables = cpu_environment(local=local) | FEW_KERNELS
+    """`cpu_environment` for a process that trains, with or without `adapters`. It sees no GPU, which may be another
+    job's.
+    """
+    variables = cpu_environment(local=local) | FEW_KERNELS | {"CUDA_VISIBLE_DEVICES": ""}
     if adapters:
         variables["GLIBC_TUNABLES"] = f"{JOIN_HOLES}:{variables['GLIBC_TUNABLES']}"  # a user's own come last, and win
     return variables

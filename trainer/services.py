@@ -15,7 +15,7 @@ from typing import NoReturn
 from conf.schema.root import TrainConfig
 from records.checkpoint import Checkpoint
 from records.segments import count_total_updates
-from rewards.actor import ray_actors
+from rewards.actor import choose_device, ray_actors
 from rewards.client import RewardClient
 from rollout.environments.builder import open_multi_turn
 from rollout.episodes import MultiTurn
@@ -229,10 +229,7 @@ async def _start_learner(
 
 
 def _embeds_on_device(config: TrainConfig) -> bool:
-    memory = config.reward.memory
-    if config.cluster.accelerator != "gpu" or not memory.enabled:
-        return False
-    return memory.embedder.type == "transformers" and memory.embedder.device != "cpu"
+    return config.cluster.accelerator == "gpu" and choose_device(config.reward) != "cpu"
 
 
 async def _has_failed(start: asyncio.Future[RolloutPool] | None) -> bool:

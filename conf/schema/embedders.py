@@ -28,7 +28,7 @@ class TransformersEmbedder(Section):
     model: ModelText = SMALL_MODEL
     """The embedding model."""
     device: Word = "cpu"
-    """Where the model runs: cpu, cuda, or auto, which is the first GPU of the machine that scores, if it has one."""
+    """Where the model runs: cpu, cuda, or auto, which is a GPU of the job on the machine that scores, or else cpu."""
 
 
 class SentenceTransformersEmbedder(Section):

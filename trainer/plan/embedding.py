@@ -31,8 +31,8 @@ EMBEDDER_WEIGHTS = {name: model.parameters for name, model in MODELS.items()}
 
 
 def count_on_device(config: TrainConfig) -> float:
-    """Bytes of the embedders on a device. Reward actors ask Ray for no GPU and take their machine's first, which may
-    be a learner's or an engine's.
+    """Bytes of the embedders on a device. Reward actors take the job's first GPU on their machine, which may be a
+    learner's or an engine's.
     """
     memory = config.reward.memory
     if not memory.enabled or memory.embedder.type != "transformers" or memory.embedder.device == "cpu":

@@ -34,6 +34,12 @@ def config(*settings: str) -> TrainConfig:
         (ON_CPU, [{"CPU": 3}, {"CPU": 3}, {"CPU": 4}], 2),
         ((*ON_GPU, "cluster=single_gpu"), [{"GPU": 1, "CPU": 2}], 0),
         ((*ON_GPU, "cluster=nodes", "learner.ranks=2"), [{"GPU": 1, "CPU": 1}] * 3, 1),
+        ((*ON_GPU, "cluster=nodes", "cluster.rollout_gpus=0.4"), [{"GPU": 1, "CPU": 1}] * 2, 1),
+        (
+            (*ON_GPU, "cluster=nodes", "cluster.rollout_gpus=0.4", "rollout.workers=3"),
+            [{"GPU": 1, "CPU": 2}, {"GPU": 1, "CPU": 1}, {"GPU": 1, "CPU": 1}],
+            2,
+        ),
     ],
 )
 def test_each_process_has_a_bundle_unless_they_share_a_gpu(settings, bundles, first_rank):
