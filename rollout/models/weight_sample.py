@@ -69,7 +69,7 @@ def sample_hub(name: str, revision: str | None, is_wanted: IsWanted) -> np.ndarr
     them is fetched, and nothing is stored.
     """
     from huggingface_hub import constants, hf_hub_url, try_to_load_from_cache
-    from huggingface_hub.utils import build_hf_headers
+    from huggingface_hub.utils import build_hf_headers  # type: ignore[attr-defined]
 
     revision = choose_revision(name, revision)
     if isinstance(config_file := try_to_load_from_cache(name, "config.json", revision=revision), str):
