@@ -15,6 +15,7 @@ from operate.jobs.service.dispatcher import Dispatcher
 from operate.jobs.service.job_files import locate_results
 from operate.jobs.service.job_routes import UPLOADS, add_job_routes, add_list_route, add_upload_routes
 from operate.jobs.service.messages import Problem
+from operate.jobs.service.page.routes import OPEN_PARENTS, OPEN_PATHS, add_page
 from operate.jobs.service.queue import JobQueue
 from operate.jobs.service.run_routes import add_run_routes
 from operate.jobs.service.served_run import FindRun, ServedRun
@@ -56,7 +57,9 @@ def build_app(queue: JobQueue, dispatcher: Dispatcher, *, host: str, port: int, 
     add_upload_routes(app, queue)
     find_run = _build_finder(queue)
     add_run_routes(app, find_run)
-    access = Access(host=host, port=port, tokens=(token,), open_paths=(HEALTH, DESCRIPTION))
+    add_page(app, find_run)
+    open_paths = (HEALTH, DESCRIPTION, *OPEN_PATHS)
+    access = Access(host=host, port=port, tokens=(token,), open_paths=open_paths, open_parents=OPEN_PARENTS)
     app.openapi_schema = _describe_routes(app, access)
     return HttpGuard(app, access=access, max_body_bytes=MAX_BODY_BYTES, streamed_below=UPLOADS)
 
@@ -89,5 +92,5 @@ def _describe_routes(app: FastAPI, access: Access) -> dict[str, Any]:
     description["components"]["securitySchemes"] = {"token": {"type": "http", "scheme": "bearer"}}
     for path, operations in description["paths"].items():
         for operation in operations.values():
-            operation["security"] = [] if path in access.open_paths else [{"token": []}]
+            operation["security"] = [] if access.is_open(path) else [{"token": []}]
     return description

@@ -57,7 +57,7 @@ _FAULTS = (QuorumError, OSError, ValueError, LookupError, TypeError, RecursionEr
 def add_run_routes(app: FastAPI, find_run: FindRun) -> None:
     def open_run(run: str) -> Iterator[RunFiles]:
         folder = find_run(run).folder
-        with _reading(run):
+        with explain_faults(run):
             yield RunFiles(folder)
 
     Run = Annotated[RunFiles, Depends(open_run)]
@@ -181,7 +181,7 @@ def _describe_files(files: dict[str, Path]) -> Iterator[FileView]:
 
 
 @contextmanager
-def _reading(run: str) -> Iterator[None]:
+def explain_faults(run: str) -> Iterator[None]:
     try:
         yield
     except _FAULTS as error:

@@ -4,7 +4,7 @@ Its size is known before the first byte, so a browser shows the progress and not
 """
 
 import tarfile
-from collections.abc import Iterator
+from collections.abc import Generator
 from contextlib import ExitStack
 from dataclasses import dataclass
 from pathlib import Path
@@ -45,7 +45,7 @@ class PolicyArchive:
     def size(self) -> int:
         return sum(len(member.header) + member.size + len(member.padding) for member in self.members) + len(END)
 
-    def stream(self) -> Iterator[bytes]:
+    def stream(self) -> Generator[bytes, None, None]:
         """Opens every file at once, so that a training may remove the checkpoint meanwhile. Raises NotArchived."""
         with ExitStack() as opened:
             try:
@@ -70,6 +70,7 @@ def plan_archive(run: ServedRun, which: str | None) -> PolicyArchive:
     files = RunFiles(run.folder)
     if files.kind != "training":
         raise NotArchived(f"{run.name} has no checkpoint")
+    files.refuse_links()
     checkpoint = choose_checkpoint(files.folder, which)
     name, policy = f"{run.name}-step-{step_of(checkpoint)}", f"{CHECKPOINTS}/{checkpoint.name}/{POLICY}"
     served = files.list_files(policy)

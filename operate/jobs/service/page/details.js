@@ -41,7 +41,11 @@ function drawHeader(job) {
 async function refreshDetails() {
   const shown = opened;
   if (shown === null) return;
-  const tell = (problem) => shown === opened && setNote(byId("details-problem"), problem);
+  const tell = (problem) => {
+    if (shown !== opened) return;
+    setNote(byId("details-problem"), problem);
+    byId("report").firstElementChild.hidden = Boolean(problem) && !findFrame();
+  };
   await attempt(async () => {
     const job = await (place.job ? request(jobRoute(place.job)) : findNewestJob(place.run));
     if (shown !== opened) return;
@@ -61,7 +65,7 @@ function readDetails() {
   opened = place.job || place.run ? { job: null, report: null, isLoading: false } : null;
   if (opened === null) return details.close();
   setNote(byId("details-problem"), "");
-  setText(byId("report-note"), "");
+  setText(byId("report-note"), "Loading…");
   byId("save-report").disabled = true;
   drawHeader(null);
   if (!details.open) details.showModal();

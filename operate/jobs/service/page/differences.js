@@ -21,6 +21,7 @@ function describeComparison(runs, rows) {
   const loaded = [...compared.values()].filter((run) => run.stamp !== null);
   const absent = loaded.filter((run) => !runs.includes(run));
   const notes = absent.map((run) => `${run.name}: ${run.problem || "it has not written its settings yet"}.`);
+  if (loaded.length < compared.size) notes.push("Loading…");
   if (compared.size === 1) notes.push("Tick a second run to see how they differ.");
   if (runs.length > 1 && !rows.length) notes.push("These runs have the same settings.");
   return notes.join(" ");
@@ -32,7 +33,7 @@ function drawDifferences() {
   const heads = runs.map(({ name, colour }) => ({ name, colour }));
   redraw(byId("differences"), [heads, rows], () => {
     if (!rows.length) return [];
-    const names = heads.map(({ name, colour }) => [make("span", { className: `key ${colour}` }), make("bdi", {}, name)]);
+    const names = heads.map(({ name, colour }) => make("bdi", { className: colour }, name));
     const body = rows.map(([name, ...values]) => makeRow("td", [allowBreaks(name), ...values]));
     return [makeRow("th", ["", ...names]), ...body];
   });

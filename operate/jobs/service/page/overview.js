@@ -1,5 +1,6 @@
 // The overview of one job: its facts, its checkpoints with their downloads, and its latest events.
 const MAX_EVENTS = 10;
+const LONG_FACTS = ["Address", "Results"];
 let seenEvents = null;
 
 function listFacts(job) {
@@ -17,9 +18,9 @@ function listFacts(job) {
     ["Ended", formatTime(job.ended_s)],
     ["Interruptions", String(job.interruptions || "")],
     ["Job", job.id],
+    ["Code", job.code],
     ["Address", serviceAddress() + job.path],
     ["Results", job.results],
-    ["Code", job.code],
   ];
 }
 
@@ -29,6 +30,7 @@ function drawFacts(job) {
     const fact = list.children[index] ?? list.appendChild(make("div", {}, make("dt"), make("dd")));
     setText(fact.firstChild, label);
     setText(fact.lastChild, value);
+    fact.classList.toggle("long", LONG_FACTS.includes(label));
     fact.hidden = !value;
   });
   setNote(byId("ending"), job.state === "failed" ? job.message : "");

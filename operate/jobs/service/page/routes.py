@@ -5,12 +5,14 @@ from typing import Annotated
 
 from fastapi import FastAPI, HTTPException, Path, Query
 from fastapi.responses import HTMLResponse, RedirectResponse, StreamingResponse
+from starlette.types import Receive, Scope, Send
 
 from conf.web.run_address import NAME
 from operate.jobs.service.messages import Message, Problem
 from operate.jobs.service.page.archive import PolicyArchive, plan_archive
 from operate.jobs.service.page.shell import FRAME_POLICY, PAGE_POLICY, render_frame, render_page
 from operate.jobs.service.page.tickets import Tickets
+from operate.jobs.service.run_routes import explain_faults
 from operate.jobs.service.served_run import FindRun
 
 OPEN_PATHS = ("/", "/frame", "/download")
@@ -28,6 +30,26 @@ class Download(Message):
     """Below the service's address. It needs no token, and works once, within a minute."""
     file: str
     bytes: int
+
+
+class ArchiveResponse(StreamingResponse):
+    """Closes the archive's files also if the browser leaves, or they would keep a removed checkpoint on the disk."""
+
+    def __init__(self, archive: PolicyArchive) -> None:
+        self._pieces = archive.stream()
+        # The first piece opens the files, while an error can still be told by the status.
+        first = next(self._pieces)
+        about = {
+            "Content-Length": str(archive.size),
+            "Content-Disposition": f'attachment; filename="{archive.name}.tar"',
+        }
+        super().__init__(chain([first], self._pieces), media_type=TAR, headers=HEADERS | about)
+
+    async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
+        try:
+            await super().__call__(scope, receive, send)
+        finally:
+            self._pieces.close()
 
 
 def add_page(app: FastAPI, find_run: FindRun) -> None:
@@ -66,7 +88,9 @@ def _add_downloads(app: FastAPI, find_run: FindRun) -> None:
         run: str, checkpoint: Annotated[str | None, Query(pattern=f"^{CHECKPOINT}$")] = None
     ) -> Download:
         """A link to the policy of a checkpoint. Without `checkpoint` it is the best evaluated one, or else the last."""
-        archive = plan_archive(find_run(run), checkpoint)
+        served = find_run(run)
+        with explain_faults(run):
+            archive = plan_archive(served, checkpoint)
         ticket = tickets.issue(archive)
         return Download(path=f"/download?ticket={ticket}", file=f"{archive.name}.tar", bytes=archive.size)
 
@@ -81,11 +105,4 @@ def _add_downloads(app: FastAPI, find_run: FindRun) -> None:
         archive = tickets.redeem(ticket)
         if archive is None:
             raise HTTPException(403, "this link was used or has expired: begin the download again on the page")
-        pieces = archive.stream()
-        # The first piece opens the files, while an error can still be told by the status.
-        first = next(pieces)
-        about = {
-            "Content-Length": str(archive.size),
-            "Content-Disposition": f'attachment; filename="{archive.name}.tar"',
-        }
-        return StreamingResponse(chain([first], pieces), media_type=TAR, headers=HEADERS | about)
+        return ArchiveResponse(archive)

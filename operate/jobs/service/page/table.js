@@ -12,9 +12,10 @@ const readPage = () => (/^[1-9]\d{0,6}$/.test(place.page) ? Number(place.page) :
 
 function explainState(job) {
   if (job.stopped_by !== null) return `by ${job.stopped_by}`;
-  if (job.state === "failed") return job.message;
-  if (hasEnded(job)) return "";
-  return job.waiting?.replace(/^waiting /, "") ?? (job.interruptions ? `interrupted ${job.interruptions}×` : "");
+  const reason = hasEnded(job) ? job.message : job.waiting;
+  // The state stands in front of this text already.
+  if (reason) return reason.replace(/^(failed|stopped|waiting) /, "");
+  return job.interruptions && !hasEnded(job) ? `interrupted ${job.interruptions}×` : "";
 }
 
 function fillCell(element, text, title = text) {
@@ -26,12 +27,12 @@ function fillRow(row, job) {
   const find = (selector) => row.querySelector(selector);
   row.dataset.job = job.id;
   fillCell(find(".run button"), job.run, `${job.run}\n${job.id}`);
-  setNote(find(".chip"), job.kind === "benchmark" ? job.kind : "");
+  find(".model-link").disabled = job.kind !== "training";
   fillCell(find(".owner"), job.submitter);
   showState(find(".status"), job.state);
   fillCell(find(".why"), explainState(job));
   setText(find(".place"), String(job.place ?? ""));
-  setText(find(".steps span"), describeSteps(job));
+  setText(find(".steps span"), job.kind === "benchmark" ? job.kind : describeSteps(job));
   const isUnderWay = Boolean(job.steps) && job.state !== "succeeded";
   Object.assign(find("progress"), { hidden: !isUnderWay, max: job.steps || 1, value: job.step ?? 0 });
   setText(find(".accuracy"), formatShare(job.validation_accuracy));

@@ -1,5 +1,6 @@
 """The routes of the service's page: documents without data, and downloads by a ticket."""
 
+import gc
 import io
 import json
 import shutil
@@ -7,6 +8,7 @@ import tarfile
 import tracemalloc
 from pathlib import Path
 
+import psutil
 import pytest
 from fastapi import FastAPI, HTTPException
 from fastapi.testclient import TestClient
@@ -18,6 +20,7 @@ from operate.jobs.service.page.archive import PIECE_BYTES, NotArchived, PolicyAr
 from operate.jobs.service.page.routes import OPEN_PARENTS, OPEN_PATHS, add_page
 from operate.jobs.service.page.tickets import LIFETIME_S, Tickets
 from operate.jobs.service.served_run import ServedRun
+from tests.support.commands.job_service import serve_jobs, wait_until
 from tests.support.runs.served_runs import TOKEN, save_checkpoint, write_run
 
 SIGNED = {"Authorization": f"Bearer {TOKEN}"}
@@ -114,6 +117,31 @@ def test_a_download_that_has_begun_outlasts_its_checkpoint_and_a_later_one_is_re
     assert first + b"".join(pieces) == whole
     with pytest.raises(NotArchived, match="is gone"):
         next(archive.stream())
+
+
+def test_a_download_that_is_cut_leaves_no_file_open(tmp_path, monkeypatch):
+    def list_open_weights() -> list[str]:
+        return [file.path for file in psutil.Process().open_files() if file.path == str(weights.resolve())]
+
+    with serve_jobs(tmp_path, monkeypatch) as served:
+        served.submit("mine")
+        checkpoint = save_checkpoint(write_run(tmp_path / "runs", "mine"), 3, {"policy/weights": bytes(2**26)})
+        weights = checkpoint / "policy/weights"
+        download = served.http.post("/api/runs/mine/download?checkpoint=3").json()
+        gc.disable()  # it would close the files too, at some later time
+        try:
+            with served.http.stream("GET", download["path"]):
+                assert list_open_weights()
+            wait_until(lambda: not list_open_weights())
+        finally:
+            gc.enable()
+
+
+def test_a_damaged_run_is_refused_with_its_reason(client, run):
+    (run / "checkpoints/step-000001/policy/config.json").unlink()
+    reply = client.post("/api/runs/mine/download?checkpoint=1", headers=SIGNED)
+    assert reply.status_code == 409
+    assert "config.json is missing or has changed" in reply.json()["detail"]
 
 
 def test_a_file_that_shrinks_breaks_the_download_off(run):
