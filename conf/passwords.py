@@ -13,6 +13,8 @@ from pydantic import BeforeValidator
 from conf.schema.base import Kind
 
 _USER_INFO = re.compile(r"(?<=://)\S*@")
+_CHECKPOINT = re.compile(r"https?://([\w.-]+|\[[0-9a-f:]+\])(:\d+)?(/[\w.-]+)*/runs/[\w.-]+@(best|last|\d+)")
+"""The address of a checkpoint on the trainer service, whose @ follows no password."""
 _VARIABLE = re.compile(r"[A-Z_][A-Z0-9_]*")
 LONGEST_WORD = 16
 """Longest name of a variable without an underscore, in characters. A longer one is probably a key in capitals."""
@@ -44,7 +46,8 @@ def with_password(values: object, name: str = "") -> str | None:
     elif isinstance(values, list | tuple):
         below = ((name, value) for value in values)
     else:
-        return name if isinstance(values, str) and _USER_INFO.search(values) else None
+        has_password = isinstance(values, str) and _USER_INFO.search(values) and not _CHECKPOINT.fullmatch(values)
+        return name if has_password else None
     return next((found for key, value in below if (found := with_password(value, key)) is not None), None)
 
 

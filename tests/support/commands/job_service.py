@@ -10,8 +10,11 @@ from pathlib import Path
 import httpx
 
 from operate.jobs.client import SERVICE_JOB, JobInfo, JobsUnavailable, JobUnknown
+from operate.jobs.service.dispatcher import RAY_EVERY_S, Dispatcher
 from operate.jobs.service.messages import Submission
+from operate.jobs.service.queue import OWN_FILES, JobQueue
 from operate.jobs.service.server import TrainerService
+from operate.jobs.service.views import Views
 from records.job_driver import BEGUN, LOG, SUCCEEDED
 from rollout.turns import REPLY, REQUEST, TURN_FOLDER, Reply, Request, read_letter, write_letter
 
@@ -102,6 +105,37 @@ def write_submission(folder, run, **fields):
         "service": "http://head:8266",
     }
     return Submission(**plain | fields)
+
+
+class Stepped:
+    """A service without HTTP or threads, whose loop and clock the test moves. A job's id is the name of its run."""
+
+    def __init__(self, folder, ray=None):
+        self.now, self.ray = 0.0, ray or FakeRay()
+        self.queue = JobQueue(folder)
+        self.dispatcher = Dispatcher(self.queue, self.ray, lambda: self.now)
+        (folder / OWN_FILES / "uploads" / hashlib.sha256(PACKAGE).hexdigest()).write_bytes(PACKAGE)
+
+    def submit(self, *runs, **fields):
+        for run in runs:
+            self.queue.submit(run, write_submission(self.queue.folder, run, **fields))
+        self.step()
+
+    def tell(self, **phases):
+        for job, phase in phases.items():
+            self.ray.tell(job, phase)
+        self.step()
+
+    def step(self, seconds=0.0):
+        """Lets the time pass, and then the loop come to rest."""
+        self.now += seconds
+        for _ in range(4):
+            self.now += RAY_EVERY_S
+            self.dispatcher.step()
+
+    def read(self, field):
+        views = Views(self.queue.store.list_unfinished(), self.dispatcher)
+        return {job.id: views.view(job).model_dump()[field] for job in self.queue.store.list_jobs()}
 
 
 def wait_until(condition, limit_s=60):

@@ -1,0 +1,64 @@
+"""Kills all the head's processes at a random moment, while one job runs and three wait, and starts them again."""
+
+import random
+import time
+from typing import Any
+
+from conf.terminal import say
+from measure.chaos.ledgers import account, read_ledger
+from measure.chaos.trial import SMALL
+from measure.service.team import Team
+from records.files import read_rows
+from records.run_folder import LEDGER, read_summary
+
+STEPS = 8
+JOB = (*SMALL, f"pipeline.steps={STEPS}", "sft.threads=1", "rollout.workers=1", "learner.threads=1")
+"""It needs both of the head's CPUs."""
+UNDISTURBED = "undisturbed"
+
+
+def measure_restarts(team: Team, trials: int = 8) -> dict[str, Any]:
+    team.submit(*JOB, f"run.name={UNDISTURBED}")
+    job = team.await_end()[UNDISTURBED]
+    moments = random.Random(0)
+    rows = []
+    for trial in range(1, trials + 1):
+        rows.append(_kill_once(team, trial, moments.uniform(0, job["ended_s"] - job["started_s"])))
+        say(str(rows[-1]))
+    return {"trials": rows, "passed": sum(row["passed"] for row in rows)}
+
+
+def _kill_once(team: Team, trial: int, delay_s: float) -> dict[str, Any]:
+    runs = [f"trial{trial}-{place}" for place in range(1, 5)]
+    # Each trial has an SFT stage of its own, so that a kill may come in that too.
+    team.submit("--multirun", *JOB, f"sft.steps={40 + trial}", f"run.name={','.join(runs)}")
+    team.await_jobs(lambda jobs: jobs[runs[0]]["started_s"] is not None)
+    time.sleep(delay_s)
+    before = team.list_jobs()
+    team.kill_head()
+    team.start_head()
+    jobs = team.await_end()
+    checks = {
+        "all_succeeded": all(jobs[run]["state"] == "succeeded" for run in runs),
+        "in_order": all(runs == sorted(runs, key=lambda run: jobs[run][key]) for key in ("started_s", "ended_s")),
+        "whole_ledgers": all(_has_whole_ledger(team, run) for run in runs),
+    }
+    return {
+        "killed_after_s": round(delay_s, 1),
+        "states_at_kill": [before[run]["state"] for run in runs],
+        "progress_at_kill": [f"{before[run]['stage']} {before[run]['step']}" for run in runs if before[run]["step"]],
+        **checks,
+        "passed": all(checks.values()),
+    }
+
+
+def _has_whole_ledger(team: Team, run: str) -> bool:
+    """Whether it has finished, made each step once, and used the questions that an undisturbed run uses."""
+    folder = team.folder / "runs" / run
+    steps = [row["step"] for row in read_rows(folder / LEDGER)]
+    undisturbed = read_ledger(team.folder / "runs" / UNDISTURBED / LEDGER)
+    groups = account(undisturbed, read_ledger(folder / LEDGER), steps=STEPS)
+    has_finished = (read_summary(folder) or {}).get("status") == "finished"
+    return (
+        has_finished and steps == list(range(1, STEPS + 1)) and groups.groups_lost == groups.groups_trained_twice == 0
+    )
