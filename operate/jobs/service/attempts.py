@@ -82,7 +82,7 @@ class Attempts:
             submitter=submission.submitter,
         )
         variables = {TURN_FOLDER: str(folder)}
-        if bucket_key(submission.results) is None:
+        if bucket_key(submission.results) is None and submission.kind != "other":  # a project has no address
             variables[RUN_ADDRESS] = str(RunAddress(service=submission.service, run=job.run_name))
         driver = shlex.join([submission.python, "-m", job_driver.__name__, str(folder)])
         attempt = RayJob(
