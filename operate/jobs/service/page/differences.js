@@ -14,8 +14,8 @@ function listDifferences(runs) {
   return rows.filter(([, ...values]) => new Set(values).size > 1);
 }
 
-// A long name breaks after its dots.
-const allowBreaks = (name) => name.split(/(?<=\.)/).flatMap((part) => [part, make("wbr")]);
+// A long name breaks after its dots and underscores.
+const allowBreaks = (name) => name.split(/(?<=[._])/).flatMap((part) => [part, make("wbr")]);
 
 function describeComparison(runs, rows) {
   const loaded = [...compared.values()].filter((run) => run.stamp !== null);

@@ -2,6 +2,8 @@
 // A line is {name, colour, points}. Its points {step, value, series} rise by step, and are joined within a series.
 const MARGIN = { left: 50, right: 10, top: 10, bottom: 24 };
 const MAX_DOTS = 30;
+// An average would hide the little that a shorter line says.
+const MIN_SMOOTHED = 10;
 
 function makeShape(tag, attributes, ...children) {
   const shape = document.createElementNS("http://www.w3.org/2000/svg", tag);
@@ -121,7 +123,7 @@ class Plot {
 
   drawLine({ colour, points }) {
     const isSparse = points.length <= MAX_DOTS;
-    const isSmoothed = this.smoothing > 0 && points.length > 1;
+    const isSmoothed = this.smoothing > 0 && points.length >= MIN_SMOOTHED;
     const shapes = [this.drawPath(isSmoothed ? smoothPoints(points, this.smoothing) : points, "line")];
     if (isSmoothed) shapes.unshift(this.drawPath(points, "raw"));
     else if (isSparse) shapes.push(...points.map((point) => this.drawDot(point, 3.25)));
