@@ -22,7 +22,6 @@ from operate.export.adapter import Adapters, find_adapters, write_adapters
 from operate.export.generation import write_generation_config
 from operate.export.gguf import read_writable_config, write_gguf
 from operate.export.ollama import make_chat_template, write_modelfile
-from operate.export.origin import STARTER_LICENCE, Origin, find_first_training, find_origin
 from operate.export.verdicts import write_verdicts
 from records.carried import CARRIED, SOURCE, Carried, carried_by_run, read_carried, write_carried
 from records.checkpoint import MERGED, POLICY
@@ -31,6 +30,7 @@ from records.heldout import read_answers
 from records.index.collect import BEST
 from records.index.own_row import find_row
 from records.model_folder import whole_model
+from records.origin import STARTER_LICENCE, Origin, find_first_training, find_origin
 from records.run_folder import SFT_METRICS
 from records.run_settings import RunSettings
 from records.statistics.intervals import share_interval

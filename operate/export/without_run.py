@@ -6,10 +6,10 @@ from conf.schema.learner import PretrainedModel
 from conf.shipped import is_shipped
 from operate.ask.model import PLAIN
 from operate.export.folder import ExportFailed, add_gguf, copy_policy, finish_model, load_template, write_export
-from operate.export.origin import find_origin
 from records.carried import find_run, read_carried
 from records.merged import list_carried
 from records.model_folder import model_folder
+from records.origin import find_origin
 from records.run_folder import CHECKPOINTS, CONFIG
 from records.run_settings import RunSettings
 from rollout.models.lora_folder import is_adapter

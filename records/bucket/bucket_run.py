@@ -37,3 +37,6 @@ class BucketRun(Bucket):
         key = posixpath.normpath(f"{self.key}/{CHECKPOINTS}/{checkpoint.name}/{POLICY}/{base.relative}")
         if not key.startswith((".", "/")):  # otherwise it lay outside the folders that stand for buckets
             download_folder(key, reading_folder(key))
+
+    def download_origin(self) -> None:
+        """A bucket has no licences, so an export looks for the starting model on this machine."""

@@ -83,6 +83,12 @@ def copy_policy(run: RemoteRun, checkpoint: Path) -> None:
         base = read_base(checkpoint / POLICY)
         if base and base.relative:
             run.download_base(checkpoint, base)
+
+
+def copy_provenance(run: RemoteRun) -> None:
+    """Adds to a copy what a model card needs: the run's row of the index, and the licences of its starting model."""
+    with writing(run.copy):
+        run.download_origin()
         if (row := run.read_row()) is not None:
             write_atomically(run.copy / ROW, json.dumps(asdict(row)))
 

@@ -1,15 +1,17 @@
 """A run on the trainer service, as a RemoteRun."""
 
+import json
 from dataclasses import replace
 from pathlib import Path
 
 from pydantic import TypeAdapter
 
+from conf.output import replace_text
 from conf.web.run_address import make_plain
 from records.adapter_base import FETCHED_BASE, Base
 from records.bucket.download import download_changed
 from records.bucket.service_files import ServiceFiles
-from records.bucket.source import Activity
+from records.bucket.source import DESCRIPTION, ORIGIN, Activity
 from records.digests import digest_of
 from records.run_folder import CHECKPOINTS
 from records.run_index import RunRow
@@ -59,3 +61,14 @@ class ServiceRun(ServiceFiles):
         link = checkpoint / FETCHED_BASE
         link.unlink(missing_ok=True)
         link.symlink_to(folder)
+
+    def download_origin(self) -> None:
+        origin, folder = self.connection.get(f"{self.route}/origin")["origin"], self.copy / ORIGIN
+        if origin is None:
+            (folder / DESCRIPTION).unlink(missing_ok=True)
+            return
+        folder.mkdir(exist_ok=True)
+        licences = {make_plain(name): text for name, text in origin["licences"].items()}
+        for name, text in licences.items():
+            replace_text(folder / name, text)
+        replace_text(folder / DESCRIPTION, json.dumps(origin | {"licences": list(licences)}))

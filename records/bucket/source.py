@@ -11,6 +11,8 @@ Stamp = tuple[int, float]
 """(bytes, Unix time of the last change)."""
 OVERLAP_BYTES = 4096
 """The end of a copy that is fetched again, to see that the file still goes on from it."""
+ORIGIN, DESCRIPTION = ".origin", "origin.json"
+"""In the copy of a run: the folder with the licences of the model from which it started, and their list."""
 
 
 class Source(Protocol):
@@ -62,3 +64,6 @@ class RemoteRun(Source, Protocol):
 
     def download_base(self, checkpoint: Path, base: Base) -> None:
         """Fetches the model to which the adapters of a copied checkpoint belong, if it is there to be had."""
+
+    def download_origin(self) -> None:
+        """Fills the folder ORIGIN of the copy, if the source knows the run's starting model."""

@@ -106,6 +106,11 @@ def _list_base(checkpoint: Path) -> Iterator[tuple[str, Path]]:
     if not any(folder.glob("*.safetensors")) or weights_digest(folder) != base.weights:
         return
     names = [file.name for pattern in _OF_MODELS for file in folder.glob(pattern)]
+    yield from keep_model_files(folder, [*names, *tokenizer_files(folder)])
+
+
+def keep_model_files(folder: Path, names: list[str]) -> Iterator[tuple[str, Path]]:
+    """Those of `names` that really belong to a model's folder, each with its real path."""
     # In the cache of the model hub, each file of a snapshot is a link to a blob.
     blobs = folder.parent.with_name("blobs") if folder.parent.name == "snapshots" else None
-    yield from _keep_inside(folder, [*names, *tokenizer_files(folder)], also=blobs)
+    return _keep_inside(folder, names, also=blobs)

@@ -56,6 +56,20 @@ class Listed(Message):
     """A digest of the weights in the newest checkpoint."""
 
 
+class OriginView(Message):
+    entries: dict[str, str]
+    """From the head of the model's card, such as `license`."""
+    licences: dict[str, str]
+    """The text of each licence file, by its name."""
+    starter: str
+    """What the starter adapters say of their data and licence, if the training began with some."""
+
+
+class Started(Message):
+    origin: OriginView | None
+    """It is null for a run that started from random weights."""
+
+
 class FileView(Message):
     path: str
     size: int

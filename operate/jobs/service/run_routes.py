@@ -2,7 +2,7 @@
 
 import json
 import os
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from itertools import islice
 from pathlib import Path
@@ -17,7 +17,7 @@ from conf.options import flat
 from conf.output import sync_path
 from operate.jobs.service.file_stream import stream_file
 from operate.jobs.service.messages import Problem
-from operate.jobs.service.run_files import RunFiles
+from operate.jobs.service.run_files import RunFiles, keep_model_files
 from operate.jobs.service.run_messages import (
     Checkpoints,
     CheckpointView,
@@ -26,7 +26,9 @@ from operate.jobs.service.run_messages import (
     FileView,
     Listed,
     Metrics,
+    OriginView,
     Settings,
+    Started,
     Summary,
 )
 from operate.jobs.service.served_run import FindRun
@@ -35,8 +37,10 @@ from records.events import EVENTS
 from records.files import Json, read_rows
 from records.index.collect import best_checkpoint, checkpoints
 from records.index.own_row import digest_newest, find_row
+from records.origin import find_origin
 from records.report.run_page import render_report, view
 from records.run_folder import CONFIG, METRICS, REPORT, SFT_METRICS, SUMMARY, read_config
+from records.run_settings import read_settings
 
 Responses = dict[int | str, dict[str, Any]]
 _PROBLEMS: Responses = {
@@ -90,7 +94,26 @@ def add_run_routes(app: FastAPI, find_run: FindRun) -> None:
     def get_summary(files: Run) -> Summary:
         """How the run has ended."""
         file = files.find(SUMMARY if files.kind == "training" else SCORES)
-        return Summary(summary=file and json.loads(file.read_bytes()))
+        return Summary(summary=None if file is None else json.loads(file.read_bytes()))
+
+    # Without a media type of its own, the description leaves errors to be JSON.
+    @routes.get("/report", response_class=StreamingResponse, responses=_PAGE)
+    def get_report(files: Run) -> HTMLResponse:
+        """The report of a training as it is now, or that of a finished benchmark."""
+        return HTMLResponse(read_report(files))
+
+    _add_file_routes(routes, open_run)
+    app.include_router(routes)
+
+
+def _add_file_routes(routes: APIRouter, open_run: Callable[[str], Iterator[RunFiles]]) -> None:
+    """Those from which a client makes its own copy of the run."""
+    Run = Annotated[RunFiles, Depends(open_run)]
+
+    @routes.get("/origin")
+    def get_origin(files: Run) -> Started:
+        """The licence of the model from which a training started, for `quorum export`."""
+        return Started(origin=read_origin(files))
 
     @routes.get("/row")
     def get_row(files: Run) -> Listed:
@@ -99,12 +122,6 @@ def add_run_routes(app: FastAPI, find_run: FindRun) -> None:
             return Listed(row=None, weights=None)
         files.refuse_links()
         return Listed(row=find_row(files.folder), weights=digest_newest(files.folder))
-
-    # Without a media type of its own, the description leaves errors to be JSON.
-    @routes.get("/report", response_class=StreamingResponse, responses=_PAGE)
-    def get_report(files: Run) -> HTMLResponse:
-        """The report of a training as it is now, or that of a finished benchmark."""
-        return HTMLResponse(read_report(files))
 
     @routes.get("/files")
     def get_files(files: Run, folder: str = "") -> Files:
@@ -123,8 +140,6 @@ def add_run_routes(app: FastAPI, find_run: FindRun) -> None:
             with suppress(FileNotFoundError):  # the training has just removed it
                 return stream_file(file, asked, if_range)
         raise HTTPException(404, "the run has no such file")
-
-    app.include_router(routes)
 
 
 def read_events(files: RunFiles, position: int) -> Events:
@@ -160,6 +175,18 @@ def read_report(files: RunFiles) -> bytes:
     if file is None:
         raise HTTPException(404, "the run has no report yet")
     return file.read_bytes()
+
+
+def read_origin(files: RunFiles) -> OriginView | None:
+    if files.kind != "training":
+        return None
+    files.refuse_links()
+    origin = find_origin(read_settings(files.folder))
+    if origin is None:
+        return None
+    found = (kept for file in origin.files for kept in keep_model_files(file.parent, [file.name]))
+    licences = {name: file.read_bytes().decode("utf-8", "replace") for name, file in found}
+    return OriginView(entries=origin.entries, licences=licences, starter=origin.starter)
 
 
 def _read_rows(files: RunFiles, name: str) -> Iterator[Json]:

@@ -98,6 +98,24 @@ def test_an_export_equals_that_on_the_head_and_fetches_one_policy(run, address, 
     assert f"{address} holds no checkpoint 9: choose" in call(export_command, f"{address}@9", "--to", "other")[1]
 
 
+def test_an_export_has_the_licence_of_a_model_that_only_the_head_has(wire, tmp_path):
+    model = tmp_path / "model"
+    model.mkdir()
+    (model / "LICENSE").write_text("Share it.\n")
+    (model / "README.md").write_text("---\nlicense: mit\n---\n")
+    (model / "LICENSE-outside").symlink_to(__file__)
+    address = wire.add(write_run(tmp_path / "runs", "mine", "model=pretrained", f"model.path={model}"))
+
+    def hide_model(name, sent):
+        if name == "origin":
+            shutil.rmtree(model)
+
+    wire.before_piece = hide_model
+    export_run(address, tmp_path / "fetched")
+    assert [file.read_text() for file in (tmp_path / "fetched").glob("LICENSE*")] == ["Share it.\n"]
+    assert "license: mit" in (tmp_path / "fetched" / "README.md").read_text().replace('"', "")
+
+
 def test_a_cut_download_goes_on_where_it_was(run, address, wire):
     weights = save_large(run, 1)
     cut_once(wire)

@@ -64,7 +64,7 @@ def test_a_folder_without_a_run_gives_nothing(get, tmp_path, exists):
         (tmp_path / "runs" / "mine").mkdir(parents=True)
         for name in ("config.yaml", "metrics.jsonl", "events.jsonl", "summary.json", "report.html"):
             (tmp_path / "runs" / "mine" / name).write_text('{"step": 1}\n')
-    for route in ("metrics", "events", "checkpoints", "settings", "summary", "row", "files"):
+    for route in ("metrics", "events", "checkpoints", "settings", "summary", "row", "origin", "files"):
         assert not any(get(route).json().values())
     assert get("report").status_code == get("files/config.yaml").status_code == 404
 
@@ -134,6 +134,6 @@ def test_a_range_counts_only_while_the_file_is_the_same(run, get):
 def test_a_damaged_run_is_a_conflict(run, get, content):
     for name in ("metrics.jsonl", "events.jsonl", "summary.json", "config.yaml"):
         (run / name).write_text(f"{content}\n")
-    for route in ("metrics", "events", "checkpoints", "settings", "summary", "row", "files"):
+    for route in ("metrics", "events", "checkpoints", "settings", "summary", "row", "origin", "files"):
         assert get(route).status_code in (200, 409)
     assert get("report").status_code == 409

@@ -1,5 +1,6 @@
 """Finds the model that a run started from, with its licence. The hub is not asked."""
 
+import json
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 
@@ -11,6 +12,7 @@ from conf.paths import absolute, split_checkpoint
 from conf.revisions import choose_revision
 from conf.schema.root import TrainConfig
 from conf.shipped import is_shipped
+from records.bucket.source import DESCRIPTION, ORIGIN
 from records.model_folder import read_choice
 from records.project_paths import SETTINGS, find_project
 from records.run_folder import CHECKPOINTS, CONFIG
@@ -51,6 +53,10 @@ class Origin:
 
 def find_origin(config: RunSettings) -> Origin | None:
     """None if the run started from random weights. A run that started from a run has the origin of that one."""
+    if (fetched := config.file.parent / ORIGIN / DESCRIPTION).is_file():  # the model itself is on the service's machine
+        told = json.loads(fetched.read_bytes())
+        files = tuple(fetched.with_name(name) for name in told["licences"])
+        return Origin(entries=told["entries"], files=files, starter=told["starter"])
     config = find_first_training(config)
     if config.saved("model.type") == "tiny" or config.saved("model.random_weights"):
         return None
