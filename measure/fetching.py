@@ -32,7 +32,6 @@ from conf.processes import module_command
 from conf.schema.root import TrainConfig
 from conf.terminal import tell_errors
 from conf.web.service_connection import ServiceConnection
-from operate.jobs.service.messages import Submission
 from records.checkpoint import POLICY, CheckpointStore, RunState
 from records.index.register import Registration
 from records.run_folder import CHECKPOINTS, RunFolder
@@ -120,17 +119,17 @@ def add_job(address: str, run: Path) -> None:
     service, package = ServiceConnection(address, has_answered=True), b"never started"
     digest = hashlib.sha256(package).hexdigest()
     service.ask("PUT", f"/api/uploads/{digest}", body=lambda: iter([package]))
-    job = Submission(
-        module="trainer",
-        arguments=(),
-        run=run.name,
-        results=str(run),
-        submitter="measure",
-        code="none",
-        package=digest,
-        service=address,
-    )
-    service.ask("PUT", f"/api/jobs/{run.name}-1", json=job.model_dump(mode="json"))
+    job = {
+        "module": "trainer",
+        "arguments": [],
+        "run": run.name,
+        "results": str(run),
+        "submitter": "measure",
+        "code": "none",
+        "package": digest,
+        "service": address,
+    }
+    service.ask("PUT", f"/api/jobs/{run.name}-1", json=job)
 
 
 def export(address: str, folder: Path) -> float:
