@@ -8,6 +8,7 @@ nothing to save, so SIGTERM ends the run at once, with the same exit code.
 
 import asyncio
 import os
+import shlex
 import signal
 from collections.abc import Coroutine, Iterator
 from contextlib import contextmanager
@@ -15,6 +16,7 @@ from types import FrameType
 from typing import Any, ClassVar, TypeVar
 
 from conf.errors import QuorumError, Terminated
+from conf.web.run_address import SERVICE_ADDRESS
 from records.index.register import JOB_ID
 
 T = TypeVar("T")
@@ -30,8 +32,10 @@ class Preempted(QuorumError):
 
 def describe_resume() -> str:
     """The command that continues this run, in words for its log."""
-    job = os.environ.get(JOB_ID)
-    return f"quorum jobs resume {job}" if job else "the same command with resume=auto"
+    job, service = os.environ.get(JOB_ID), os.environ.get(SERVICE_ADDRESS)
+    if not job:
+        return "the same command with resume=auto"
+    return shlex.join(["quorum", "jobs", "resume", job, *(("--address", service) if service else ())])
 
 
 class Preemption:

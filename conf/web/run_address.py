@@ -9,6 +9,8 @@ from conf.passwords import NO_PASSWORD
 
 RUN_ADDRESS = "QUORUM_RUN_ADDRESS"
 """The environment variable in which the service tells a job the address of its run, as its submitter reaches it."""
+SERVICE_ADDRESS = "QUORUM_SERVICE_ADDRESS"
+"""The one with the address of the service, which a run in a bucket gets too."""
 NAME = r"[A-Za-z0-9][A-Za-z0-9._-]{0,199}"
 """What a job's id, and a run's name in an address, look like. Both also serve as names of files."""
 

@@ -19,6 +19,7 @@ from collections.abc import Callable, Sequence
 from pathlib import Path
 
 from conf.arguments import parser
+from conf.buckets import bucket_key
 from conf.errors import ConfigError, QuorumError
 from conf.own_files import read_command_line
 from conf.schema.root import TrainConfig
@@ -87,7 +88,7 @@ def _submit_one(arguments: argparse.Namespace, words: Sequence[str], typed: Sequ
     client = connect(address or _local(settings.cpus))
     identity = _send(client, _choose_python(arguments, address), module, settings)
     _write_id(identity)
-    results = client.job(identity).address if isinstance(client, ServiceClient) else settings.folder
+    results = _find_address(client, identity) or settings.folder
     say(f"results: {results}; watch with: {_write_jobs_command(address, 'logs', identity, '--follow')}")
     return follow(client, identity) if arguments.follow else 0
 
@@ -119,11 +120,8 @@ def _submit_sweep(arguments: argparse.Namespace, words: Sequence[str], typed: Se
                 raise SubmitFailed(f"{error}; {done}") from error
         _write_id(ids[name])
     say(f"watch with: {_write_jobs_command(address, 'list')}")
-    if isinstance(client, ServiceClient):
-        addresses = [client.job(identity).address for identity in ids.values()]
-        commands = [shlex.join(["quorum", "runs", "compare", *addresses])]
-    else:
-        commands = list_compare_commands(sweep)
+    addresses = [found for identity in ids.values() if (found := _find_address(client, identity))]
+    commands = [shlex.join(["quorum", "runs", "compare", *addresses])] if addresses else list_compare_commands(sweep)
     for command in commands:
         say(f"compare with: {command}")
     if arguments.follow:
@@ -132,6 +130,14 @@ def _submit_sweep(arguments: argparse.Namespace, words: Sequence[str], typed: Se
             names = ", ".join(failed)
             raise QuorumError(f"{len(failed)} of {len(ids)} runs did not finish: {names}; resume=auto tries again")
     return 0
+
+
+def _find_address(client: Client, identity: str) -> str | None:
+    """The address of a job's run on the service. A run in a bucket is better reached there."""
+    if not isinstance(client, ServiceClient):
+        return None
+    job = client.job(identity)
+    return job.address if bucket_key(job.view.results) is None else None
 
 
 def _choose_python(arguments: argparse.Namespace, address: str | None) -> str:

@@ -27,8 +27,8 @@ ROOT = Path(__file__).resolve().parents[2]
 FIRST_PAGES = ("README.md", "docs/choosing.md")
 PAGES = (*FIRST_PAGES, "docs/tutorial-1-database.md", "docs/tutorial-5-cluster.md")
 ELSEWHERE = re.compile(
-    r"quorum (jobs|submit|runs --index /shared\S*|data download|bench (spider|bird)) "
-    r"|quorum train .*(cluster=nodes|cluster\.address=|=finer_3b)| --help$"
+    r"quorum (jobs|submit|data download|bench (spider|bird)) "
+    r"|quorum train .*(cluster=nodes|cluster\.address=|=finer_3b)|http://HEAD| --help$"
 )
 """Commands that need a cluster, a GPU or a published data set, and help, which tests/unit/conf/test_help.py reads."""
 AFTER_SERVING = (

@@ -11,7 +11,7 @@ from pathlib import Path
 from typing import Protocol
 
 from conf.buckets import bucket_key
-from conf.web.run_address import RUN_ADDRESS, RunAddress
+from conf.web.run_address import RUN_ADDRESS, SERVICE_ADDRESS, RunAddress
 from operate.jobs.client import SERVICE_JOB, JobInfo, JobUnknown, RayJob
 from operate.jobs.resuming import continued
 from operate.jobs.service.queue import JobQueue
@@ -49,7 +49,7 @@ class Attempts:
         self._failed_at: dict[str, float] = {}
 
     def follow(self, job: JobRecord) -> None:
-        """Starts, stops or closes the attempt of a job that has a driver. Raises JobsUnavailable."""
+        """Starts, stops or closes the attempt of a job that has a driver. Raises QuorumError and OSError."""
         files = self._queue.open_files(job)
         if files.has_succeeded:
             self._queue.end(job, "SUCCEEDED", "")
@@ -81,7 +81,7 @@ class Attempts:
             code=submission.code,
             submitter=submission.submitter,
         )
-        variables = {TURN_FOLDER: str(folder)}
+        variables = {TURN_FOLDER: str(folder), SERVICE_ADDRESS: submission.service}
         if bucket_key(submission.results) is None and submission.kind != "other":  # a project has no address
             variables[RUN_ADDRESS] = str(RunAddress(service=submission.service, run=job.run_name))
         driver = shlex.join([submission.python, "-m", job_driver.__name__, str(folder)])

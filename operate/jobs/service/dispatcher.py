@@ -7,7 +7,7 @@ from collections.abc import Callable, Sequence
 from dataclasses import replace
 
 from conf.errors import QuorumError
-from operate.jobs.client import JobsUnavailable, JobUnknown
+from operate.jobs.client import JobsUnavailable
 from operate.jobs.service.attempts import Attempts, Cluster
 from operate.jobs.service.order import Standing, choose_launches, reply_to, split_aside
 from operate.jobs.service.queue import JobQueue
@@ -24,7 +24,7 @@ PREPARE_S = 300.0
 PARK_S = 1800.0
 """A parked job gets a driver again when a wait of its kind has ended, and after so long at the latest."""
 REFUSED_S = 600.0
-"""A job fails if Ray answers, and yet refuses it for so long."""
+"""A job fails if Ray answers, and yet it cannot be started for so long."""
 
 
 class Dispatcher:
@@ -80,8 +80,8 @@ class Dispatcher:
             try:
                 self._attempts.follow(job)
                 self._refused_since.pop(job.id, None)
-            except (JobsUnavailable, JobUnknown) as error:
-                if not self._cluster.answers():
+            except (QuorumError, OSError) as error:  # the fault of one job must not hold up the others
+                if isinstance(error, JobsUnavailable) and not self._cluster.answers():
                     trouble = str(error)
                     self._refused_since.clear()
                     break
@@ -97,14 +97,16 @@ class Dispatcher:
         since = self._refused_since.setdefault(job.id, self._clock())
         if self._clock() - since >= REFUSED_S and not files.has_begun:
             del self._refused_since[job.id]
-            self._queue.end(job, "FAILED", f"Ray has not taken the job for {REFUSED_S:g} s: {reason}")
+            self._queue.end(job, "FAILED", f"it could not be started for {REFUSED_S:g} s: {reason}")
 
     def _read_standings(self) -> list[Standing]:
         jobs = self._queue.store.list_unfinished()
         self.requests = {job.id: self._queue.open_files(job).read_request() for job in jobs if job.has_driver}
         preparing = [job for job in jobs if job.has_driver and self._is_preparing(job)]
         self._preparing_since = {job.ray_id: self._preparing_since.get(job.ray_id, self._clock()) for job in preparing}
-        queue, earlier_runs = [], set()
+        self._parked = {job.id: self._parked[job.id] for job in jobs if job.id in self._parked}
+        queue: list[Standing] = []
+        earlier_runs: set[str] = set()
         for job in jobs:
             queue.append(self._place_driver(job) if job.has_driver else self._place_waiting(job, earlier_runs))
             earlier_runs.add(job.run_name)

@@ -84,6 +84,8 @@ class JobQueue:
             self._refuse_used_run(job)
             if job.submission.kind == "benchmark" and job.outcome == "SUCCEEDED":
                 raise JobRefused(f"{job.id} has its scores, so there is nothing to resume")
+            if self.uploads.list_missing([job.submission.package]):
+                raise JobRefused(f"the files of {job.id} were removed: submit its command again, with resume=auto")
             self.open_files(job).note(f"{order.by} resumes the job")
             return self.store.update(
                 identity,

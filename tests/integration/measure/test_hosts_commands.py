@@ -79,7 +79,7 @@ def read_tutorial():
     for placeholder, value in PLACEHOLDERS.items():
         text = re.sub(placeholder, value, text)
     plan, export, *others = re.findall(r"^ {4}(\S.*)", text, re.MULTILINE)
-    names = ("head", "worker", "train", "submit", "second", "list", "stop", "logs", "stop_second", "sweep", "compare")
+    names = "head worker serve train submit second list stop logs stop_second sweep compare export".split()
     return {"plan": plan} | {name: f"{export}\n{line}" for name, line in zip(names, others, strict=True)}
 
 
@@ -102,7 +102,10 @@ def tutorial(tmp_path_factory):
                 host.variables["RAY_OVERRIDE_RESOURCES"] = '{"CPU": 2}'  # the page's cluster has four
                 host.variables["RAY_worker_niceness"] = "0"  # at Ray's 15, other tests would starve the actors
                 assert host.start("sh", "-c", line).wait() == 0, host.log.read_text()
-            yield SimpleNamespace(lines=lines, shared=shared, worker=worker, client=network.add("client"))
+            client = network.add("client")
+            wait_for(lambda: client.run("sh", "-c", lines["list"]), head.start("sh", "-c", lines["serve"]))
+            runs = shared / "quorum" / "runs"
+            yield SimpleNamespace(lines=lines, shared=shared, runs=runs, worker=worker, client=client)
     except NoNamespaces as error:
         pytest.skip(str(error))
 
@@ -126,15 +129,16 @@ def test_tutorial_5_queues_and_stops_two_jobs_from_a_machine_outside_the_cluster
     client, lines = tutorial.client, tutorial.lines
     assert "4000 steps" in client.run("sh", "-c", lines["plan"])
     following = client.start("sh", "-c", lines["submit"])
-    wait_for(lambda: client.expect("results: /home/shared/runs/quickstart"), following)
-    first = wait_for_job(tutorial, "quickstart", lambda job: job["resources"] and not job["waiting"])
+    wait_for(lambda: client.expect("results: http://head:8266/runs/quickstart"), following)
+    first = wait_for_job(tutorial, "quickstart", lambda job: job["state"] == "running")
     assert (first["submitter"], first["resources"]) == ("quorum", {"CPU": 4})
 
     client.run("sh", "-c", lines["second"])
     second = wait_for_job(tutorial, "second", lambda job: first["id"] in (job["waiting"] or ""))
     identity, status, _, folder, waiting = client.run("sh", "-c", lines["list"]).splitlines()[-1].split(maxsplit=4)
-    assert (identity, status, folder) == (second["id"], "RUNNING", "/home/shared/runs/second")
-    assert waiting == f"waiting for 4 CPUs, held by {first['id']}"
+    assert (identity, status, folder) == (second["id"], "RUNNING", "/home/shared/quorum/runs/second")
+    waiting, place = waiting.split("  ")
+    assert (waiting, place) == (f"waiting for 4 CPUs, held by {first['id']}", "place 1")
 
     assert client.run("sh", "-c", lines["stop"]) == "asked to stop\n"
     following.wait()
@@ -148,7 +152,7 @@ def test_tutorial_5_queues_and_stops_two_jobs_from_a_machine_outside_the_cluster
     client.expect(f"queue: {waiting}")
     assert "error:" not in client.log.read_text()
     for run in ("quickstart", "second"):
-        assert json.loads((tutorial.shared / "runs" / run / "summary.json").read_text())["status"] == "stopped"
+        assert json.loads((tutorial.runs / run / "summary.json").read_text())["status"] == "stopped"
 
 
 @pytest.mark.slow
@@ -157,15 +161,15 @@ def test_tutorial_5_sweeps_with_one_sft_stage_and_compares_the_runs(tutorial):
     logs = tutorial.client.run("sh", "-c", lines["sweep"], limit_s=1500)
     assert logs.count("SFT step 20/20") == 1
     tutorial.client.expect(f"compare with: {lines['compare'].splitlines()[-1]}")
-    assert "the head does not say" not in tutorial.client.log.read_text()
     jobs = list_jobs(tutorial)
-    _, *ranking = tutorial.worker.run("sh", "-c", lines["compare"]).splitlines()[:3]
+    _, *ranking = tutorial.client.run("sh", "-c", lines["compare"]).splitlines()[:3]
     runs = sorted(line.split()[1] for line in ranking)
     assert runs == ["sweep-learning_rate_1e-4", "sweep-learning_rate_3e-4"]
     for run in runs:
-        summary = json.loads((tutorial.shared / "runs" / run / "summary.json").read_text())
+        summary = json.loads((tutorial.runs / run / "summary.json").read_text())
         assert (jobs[run]["state"], jobs[run]["stage"], jobs[run]["step"]) == ("succeeded", "grpo", 1)
         assert jobs[run]["validation_accuracy"] == summary["greedy_ex_after"]
+    assert "the policy of step" in tutorial.client.run("sh", "-c", lines["export"])
 
 
 @pytest.mark.slow

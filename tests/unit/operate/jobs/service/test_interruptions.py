@@ -141,7 +141,21 @@ def test_a_job_that_ray_never_takes_fails_with_rays_reason(service):
     service.submit("job")
     assert service.read("state") == {"job": "starting"}
     service.step(REFUSED_S)
-    assert service.read("message") == {"job": "Ray has not taken the job for 600 s: no agent"}
+    assert service.read("message") == {"job": "it could not be started for 600 s: no agent"}
+
+
+def test_a_job_whose_source_is_gone_holds_up_no_other_and_is_not_resumed(service):
+    service.submit("other")
+    service.ray.is_down = True
+    service.submit("job")
+    service.ray.is_down = False
+    service.ray.packages[0].unlink()
+    service.ray.exit("other", 0)
+    service.step()
+    service.step(REFUSED_S)
+    assert service.read("state") == {"other": "succeeded", "job": "failed"}
+    with pytest.raises(JobRefused, match="were removed: submit its command again"):
+        service.queue.resume("job", Order(by="first"))
 
 
 def test_a_repeated_order_has_no_second_effect(service):
