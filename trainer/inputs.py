@@ -45,7 +45,9 @@ from trainer.checks.notice_watch import warn_of_random_base
 from trainer.data import check_heldout
 from trainer.evaluation.known_questions import set_unanswerable_aside
 from trainer.function_releases import select_function_facts
+from trainer.inherited import read_inheritance, select_inherited
 from trainer.learner.allocator import describe_unshareable
+from trainer.left_out import load_as_begun
 from trainer.link import fit_selector, teachable
 from trainer.model_commit import COMMIT_OF, find_begun_folder, find_commit
 from trainer.plan.machine import check_data_memory, check_disk_early, check_gpu, check_plan
@@ -85,7 +87,7 @@ def load_inputs(config: TrainConfig, before: Saved | None) -> Inputs:
     another one. Nothing is downloaded before the data and the machine are found.
     """
     check_data_memory(config)
-    tasks = load_tasks(config.data, transcripts_suffice=True)
+    tasks = load_as_begun(partial(load_tasks, config.data, transcripts_suffice=True), config, before)
     if config.rollout.lengths is not None:
         read_lengths(Path(config.rollout.lengths))
     _check_machine(config)
@@ -104,8 +106,12 @@ def load_inputs(config: TrainConfig, before: Saved | None) -> Inputs:
     tasks = set_unanswerable_aside(config, tasks)  # first, since `with_sft` makes the saved identity without them
     identity = identity_of(config, tasks, policy)
     begun = saved if before else read_begun_facts(config, identity)
-    sample = choose_sample(config, tasks) if begun is None else read_sample(begun)
-    if pinned := commit | rounding | select_function_facts(saved) | (sample.facts if sample else {}):
+    sample = choose_sample(config, tasks, policy) if begun is None else read_sample(begun)
+    inherited = read_inheritance(config) if begun is None else begun
+    if inherited and sample is not None:
+        sample = read_sample(inherited)
+    kept = select_function_facts(saved) | select_inherited(inherited)
+    if pinned := commit | rounding | kept | (sample.facts if sample else {}):
         identity = replace(identity, facts=identity.facts | pinned)
     if before is not None:
         identity = before.check_inputs(identity, tasks, config)
@@ -256,6 +262,7 @@ def with_sft(config: TrainConfig, inputs: Inputs, policy: Path | None, before: S
     commit = {name: fact for name, fact in inputs.identity.facts.items() if name.startswith(COMMIT_OF)}
     found = replace(found, facts=found.facts | commit | select_function_facts(inputs.identity.facts))
     found = replace(found, facts=found.facts | select_rounding_fact(inputs.identity.facts))
+    found = replace(found, facts=found.facts | select_inherited(inputs.identity.facts))
     if inputs.sample is not None:
         found = replace(found, facts=found.facts | inputs.sample.facts)
     if not config.sft.enabled:

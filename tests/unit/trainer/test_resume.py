@@ -6,8 +6,10 @@ import contextlib
 import json
 import os
 import re
+import shlex
 import shutil
 import sqlite3
+import zipfile
 from collections.abc import AsyncIterator, Callable
 from dataclasses import replace
 from pathlib import Path
@@ -21,6 +23,7 @@ import trainer.guard
 import trainer.run
 from conf.errors import QuorumError
 from conf.load import load
+from conf.own_files import read_command_line
 from conf.schema.root import TrainConfig
 from records.checkpoint import STREAM, CheckpointInvalid, RunState
 from records.digests import weights_digest
@@ -31,10 +34,13 @@ from rollout.errors import ModelFolderMissing, WeightUpdateFailed
 from rollout.tasks import Dropped, TaskSet, load_tasks
 from tests.support.models.peft_adapters import load_float32, use_cache, write_adapter
 from tests.support.models.tiny_qwen2 import tiny_qwen2
+from trainer.checks.retry import prepare_retry
+from trainer.command import TrainingCommand
 from trainer.data import PreparedData
 from trainer.earlier_readers import adapt_stream
 from trainer.function_releases import list_function_releases
 from trainer.inputs import load_inputs, with_sft
+from trainer.prepared.gold_checks import check_tasks
 from trainer.resume import ResumeRefused, saved
 from trainer.run import run
 from trainer.sft.base_model import train_tokenizer
@@ -600,6 +606,82 @@ def test_a_run_of_this_release_is_refused_although_its_changed_file_is_old(place
     other_evidence(place)
     os.utime(place.root / "train.jsonl", (0, 0))
     assert "what the training tasks ask and take for right was" in place.refused(ADAPTERS)
+
+
+@pytest.fixture
+def prepared(place, monkeypatch) -> list[PreparedData]:
+    """The data of each run that reaches its training."""
+    seen: list[PreparedData] = []
+
+    async def note(recovery: trainer.guard.Recovery, training: Any, data: PreparedData, resumed: object) -> None:
+        seen.append(data)
+        await steps(recovery, training, data, resumed)
+
+    monkeypatch.setattr(trainer.guard.Recovery, "train", note)
+    shutil.rmtree(place.root / "runs")
+    return seen
+
+
+def list_questions(data: PreparedData) -> tuple[list[str], list[str]]:
+    return list(data.prompts), [prompt.task.id for prompt in data.heldout]
+
+
+def refuse_golds(tasks: Any, *rest: Any) -> Any:
+    unknown = [replace(task, gold_sqls=("SELECT unknown",)) if task.db_id == "exports" else task for task in tasks]
+    return check_tasks(unknown, *rest)
+
+
+@pytest.mark.parametrize(
+    ("database", "name", "earlier"),
+    [
+        ("exports", "rollout.tasks.jsonl.is_present", os.path.isfile),
+        ("exports.zip", "rollout.tasks.jsonl.engine_of", lambda path: "sqlite"),
+        ("exports", "trainer.data.check_tasks", refuse_golds),
+    ],
+)
+def test_a_run_goes_on_without_what_its_release_could_not_use(place, prepared, monkeypatch, database, name, earlier):
+    (place.root / "exports").mkdir()
+    (place.root / "exports" / "dog.csv").write_text("name\nRex\n")
+    with zipfile.ZipFile(place.root / "exports.zip", "w") as archive:
+        archive.writestr("dog.csv", "name\nRex\n")
+    place.write_tasks(*(question(number, database=("dogs.sqlite", database)[number % 2]) for number in range(20)))
+    settings = ("data.heldout=null", "data.heldout_share=0.4")
+    with monkeypatch.context() as earlier_release:
+        earlier_release.setattr(name, earlier)
+        begin(place, *settings, f"sft.cache={place.root}/earlier")
+    begin(place, *settings, "resume=auto")
+    begin(place, *settings, "resume=auto")
+    begin(place, *settings, "run.name=new")
+    first, second, third, new = map(list_questions, prepared)
+    assert first == second == third
+    assert (sum(map(len, first)), sum(map(len, new))) == (10, 20)
+    assert len((place.run / "dropped.jsonl").read_text().splitlines()) == 10
+
+
+def paste_retry(config: TrainConfig) -> TrainConfig:
+    advice = prepare_retry(config, Path(config.run.dir, config.run.name), {}, STEPS)
+    arguments = shlex.split(advice.splitlines()[-1])[2:]
+    return TrainingCommand("trainer").configure(read_command_line(arguments, "train"), Path.cwd())
+
+
+def test_the_run_that_a_notice_of_damage_names_learns_the_same_from_the_same_questions(place, prepared, monkeypatch):
+    sqls = (f"select T1.name from dog as T1 where T1.name != '{number}'" for number in range(12))
+    asked = question(20, question="What is the name of the dog?", sql=None, answer="Rex")
+    place.write_tasks(*(question(number, sql=sql) for number, sql in enumerate(sqls)), asked)
+    stage = ("sft.enabled=true", "sft.answers=plain", "sft.share=0.5", "sft.search_minutes=1")
+    config = place.settings(*stage, "algo.unsolved=gold", "rollout.sampling.max_tokens=64")
+    begin(place, *stage, "algo.unsolved=gold", "rollout.sampling.max_tokens=64")
+    monkeypatch.setattr(trainer.run, "fine_tuned", lambda *given, **named: pytest.fail("SFT was repeated"))
+    monkeypatch.setattr("trainer.search.stage._search_once", lambda *given: pytest.fail("it searched again"))
+    for _ in range(2):  # the new run may be damaged too
+        config = paste_retry(config)
+        for resume in ("never", "auto"):
+            with pytest.raises(TrainingReached):
+                run(config.model_copy(update={"resume": resume}))
+    damaged, *retries = prepared
+    assert 1 < len(damaged.prompts) < 13
+    assert damaged.golds.keys() == damaged.prompts.keys() >= {"q20"}
+    assert [(list_questions(data), data.golds) for data in retries] == [(list_questions(damaged), damaged.golds)] * 4
 
 
 def test_what_a_sampler_learned_follows_the_ids_as_they_are_spelled_now():
