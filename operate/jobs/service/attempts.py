@@ -30,7 +30,10 @@ _SIGNALLED = 128
 
 
 class Cluster(Protocol):
-    """Ray's Jobs API, as `JobsClient` offers it. Methods raise JobsUnavailable, and JobUnknown for an unknown id."""
+    """Ray's Jobs API, as `JobsClient` offers it. Methods raise JobsUnavailable, and JobUnknown for an unknown id.
+
+    >>> cluster: Cluster = JobsClient("http://127.0.0.1:8265")  # doctest: +SKIP
+    """
 
     address: str
 
