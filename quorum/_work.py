@@ -91,7 +91,7 @@ def _checked(config: TrainConfig) -> TrainConfig:
     """A loaded configuration, validated again because pydantic's `model_copy` validates no change."""
     values = config.model_dump(warnings=False)
     try:
-        return absolute(TrainConfig.model_validate(values), Path.cwd())
+        return absolute(TrainConfig.model_validate(values), Path.cwd()).with_recipe_rate(config.recipe_rate)
     except ValidationError as error:
         raise ConfigError(explain_validation(TrainConfig, values, error)) from error
 

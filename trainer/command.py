@@ -13,7 +13,7 @@ from conf.paths import absolute
 from conf.schema.root import TrainConfig
 from conf.schema.stages import RunConfig
 from conf.verbs import LEFT_OUT
-from trainer.recipe_rate import find_recipe_rate, with_recipe_rate
+from trainer.recipe_rate import find_recipe_rate
 from trainer.saved_settings import with_saved_settings
 
 
@@ -38,7 +38,7 @@ class TrainingCommand:
         config = with_written_fixed(config, line.settings)
         if self.module == "trainer.sft":
             check_sft_alone(config, line.typed)
-        return with_recipe_rate(config, recipe_rate)
+        return config.with_recipe_rate(recipe_rate)
 
     def sweep(self, arguments: Sequence[str], here: Path, command: Callable[[TrainConfig], int] | None) -> int:
         """Runs `command` for each combination of values; None prints their configurations. Returns the exit code."""

@@ -36,16 +36,10 @@ def _omit_rate(overrides: Sequence[str]) -> tuple[str, ...]:
     return tuple(override for override in overrides if RATE not in typed_values([override]))
 
 
-def with_recipe_rate(config: TrainConfig, rate: float) -> TrainConfig:
-    if rate == config.learner.learning_rate:
-        return config
-    return config.model_copy(update={"run": config.run.with_recipe_rate(rate)})
-
-
 def write_recipe_rate(config: TrainConfig, run: Path) -> None:
     """Raises RecordsNotWritten."""
     try:
-        write_atomically(run / FILE, json.dumps({"learning_rate": _get_rate(config)}) + "\n")
+        write_atomically(run / FILE, json.dumps({"learning_rate": config.recipe_rate}) + "\n")
     except OSError as error:
         raise RecordsNotWritten(f"{run / FILE} cannot be written: {error.strerror}") from error
 
@@ -54,10 +48,6 @@ def read_recipe_rate(config: TrainConfig, run: Path) -> float:
     """A run of an earlier release has no record, so the command that resumed it decides. Raises RecordsDamaged."""
     file = run / FILE
     try:
-        return float(json.loads(file.read_bytes())["learning_rate"]) if file.is_file() else _get_rate(config)
+        return float(json.loads(file.read_bytes())["learning_rate"]) if file.is_file() else config.recipe_rate
     except (OSError, ValueError, LookupError, TypeError) as error:
         raise RecordsDamaged(f"{file} is damaged ({first_line(error, otherwise='')}): remove it") from error
-
-
-def _get_rate(config: TrainConfig) -> float:
-    return config.run.recipe_rate or config.learner.learning_rate

@@ -2,7 +2,7 @@
 
 import re
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import Any, Literal, Self
 
 from pydantic import Field, PrivateAttr, model_validator
@@ -57,6 +57,7 @@ class Origin:
     """Equal configurations stay equal, however they were written."""
 
     settings: tuple[str, ...] = field(default=(), compare=False)
+    recipe_rate: float | None = field(default=None, compare=False)
 
 
 class TrainConfig(Section):
@@ -95,7 +96,17 @@ class TrainConfig(Section):
 
     def with_origin(self, settings: Sequence[str]) -> Self:
         noted = self.model_copy()
-        noted._origin = Origin(tuple(settings))
+        noted._origin = replace(self._origin, settings=tuple(settings))
+        return noted
+
+    @property
+    def recipe_rate(self) -> float:
+        """The learning rate that the command would have if its user had written none. It is no setting."""
+        return self._origin.recipe_rate or self.learner.learning_rate
+
+    def with_recipe_rate(self, rate: float) -> Self:
+        noted = self.model_copy()
+        noted._origin = replace(self._origin, recipe_rate=rate)
         return noted
 
     @model_validator(mode="before")

@@ -259,17 +259,6 @@ class RunConfig(Section):
     index: PathText | None = None
     """SQLite file that lists all runs (null: index.db in `dir`). On a cluster, choose a path that all machines
     share."""
-    _recipe_rate: float | None = PrivateAttr(default=None)
-
-    @property
-    def recipe_rate(self) -> float | None:
-        """The learning rate of the command's recipe, if the run has another one. It is no setting."""
-        return self._recipe_rate
-
-    def with_recipe_rate(self, rate: float) -> Self:
-        noted = self.model_copy()
-        noted._recipe_rate = rate
-        return noted
 
     @field_validator("index")
     @classmethod

@@ -112,7 +112,7 @@ def test_a_second_retry_has_a_tenth_of_the_first_ones_rate(tmp_path: Path) -> No
     with RunFolder(run.with_name(first.run.name)) as folder:
         folder.write_config(to_yaml(first))
     assert paste(prepare_retry(first, folder.path, {}, 0)).learner.learning_rate == 3e-6
-    assert first.run.recipe_rate is None
+    assert first.recipe_rate == 3e-5
 
 
 @pytest.mark.parametrize(
