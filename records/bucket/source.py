@@ -16,7 +16,11 @@ ORIGIN, DESCRIPTION = ".origin", "origin.json"
 
 
 class Source(Protocol):
-    """Names are relative to the folder, and stay inside it. Every method raises QuorumError."""
+    """Names are relative to the folder, and stay inside it. Every method raises QuorumError.
+
+    >>> Bucket("team/runs/mine").files(deep=False)["config.yaml"]  # doctest: +SKIP
+    (5310, 1767225600.0)
+    """
 
     address: str
 
@@ -48,7 +52,11 @@ class Activity:
 
 
 class RemoteRun(Source, Protocol):
-    """A Source that holds one run."""
+    """A Source that holds one run.
+
+    >>> open_run("http://head:8266/runs/mine").read_activity().has_ended  # doctest: +SKIP
+    True
+    """
 
     @property
     def copy(self) -> Path:
