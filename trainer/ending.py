@@ -11,6 +11,7 @@ from conf.schema.stages import PipelineConfig
 from conf.terminal import say
 from records.index.register import open_index, record_finished
 from records.run_folder import REPORT, read_config, read_summary
+from trainer.result import name_report
 
 LEAST_S = 45.0
 """The shortest GRPO stage that is worth beginning, seconds."""
@@ -100,6 +101,6 @@ def complete_records(config: TrainConfig, run: Path, saved_step: int) -> None:
     try:
         if record_finished(run, saved_step, open_index(config)):
             say(f"{run} had finished when it was killed, and its records are now complete")
-            say(f"report: {run / REPORT}")
+            say(f"report: {name_report(run, run / REPORT)}")
     except (OSError, QuorumError) as error:  # as at the end of a run, a finished run stays finished
         say(f"the run's outcome could not be recorded: {error}")
