@@ -54,6 +54,9 @@ CMD ["quorum", "--help"]
 FROM gpu-libraries AS gpu
 # Docker's --gpus and Kubernetes name the devices. If the image did, a pod that asks for none would see all.
 ENV NVIDIA_DRIVER_CAPABILITIES=compute,utility
+# Google's Kubernetes mounts the driver and nvidia-smi there, and leaves it to the image to find them.
+ENV LD_LIBRARY_PATH=/usr/local/nvidia/lib64 \
+    PATH=$PATH:/usr/local/nvidia/bin
 COPY pyproject.toml README.md LICENSE ./
 COPY conf conf
 COPY rewards rewards

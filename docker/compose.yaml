@@ -4,6 +4,11 @@
 #     docker compose -f docker/compose.yaml up --build --scale worker=2
 #     quorum submit experiment=quickstart cluster.address=http://127.0.0.1:8265 logging.wandb.mode=auto --base /runs
 #
+# With the trainer service, whose jobs go on after a restart. Compose reads the two tokens from docker/.env:
+#
+#     (umask 077; printf '%s=%s\n' RAY_AUTH_TOKEN $RAY_AUTH_TOKEN QUORUM_REWARD_TOKEN $QUORUM_REWARD_TOKEN > docker/.env)
+#     docker compose -f docker/compose.yaml --profile jobs up --build --detach    # and submit to http://127.0.0.1:8266
+#
 # The reward server alone, for another trainer (examples/reward_client.py). It needs the two tokens above:
 #
 #     DATABASES=$PWD/spider/database docker compose -f docker/compose.yaml up --build rewards
@@ -14,7 +19,7 @@
 #     docker compose -f docker/compose.yaml up --build serve
 #     docker compose -f docker/compose.yaml exec serve quorum improve /project
 #
-# Secrets come from the environment alone. DATABASES is mounted read-only; RUNS receives what runs write.
+# No secret stands in this file. DATABASES is mounted read-only; RUNS receives what runs write.
 # Compose starts relative paths at this file's folder, so give absolute ones. With WANDB_API_KEY, the run logs to wandb.
 # For GPUs, see compose.gpu.yaml.
 name: quorum
@@ -66,6 +71,20 @@ services:
     depends_on:
       head:
         condition: service_healthy
+
+  jobs:
+    <<: *node
+    profiles: [jobs]
+    # The drivers on the head see this folder too. The service waits for a head that is down.
+    command: quorum jobs serve --dir /runs/service --host 0.0.0.0 --port 8266 --address http://head:8265
+    ports:
+      # The token travels in the clear, so colleagues reach it through your proxy with TLS.
+      - "127.0.0.1:8266:8266"
+    healthcheck:
+      test: [CMD, wget, -q, -O, /dev/null, "http://127.0.0.1:8266/health"]
+      interval: 10s
+      start_period: 60s
+    depends_on: [head]
 
   rewards:
     <<: *node

@@ -6,6 +6,7 @@
 #     export RAY_AUTH_TOKEN=$(kubectl get secret quorum -o jsonpath='{.data.auth_token}' | base64 -d)
 #     quorum submit experiment=finer_3b_bird data.root=/data cluster=nodes cluster.address=http://127.0.0.1:8265 logging.wandb.mode=auto --base /runs
 #
+# raycluster.jobs.yaml adds the trainer service, whose jobs outlive the head.
 # Yours to change: image, maxReplicas, resources, and the two volume claims: databases (read-only) and runs.
 apiVersion: ray.io/v1
 kind: RayCluster
@@ -49,7 +50,7 @@ spec:
                 valueFrom: {secretKeyRef: {name: quorum-keys, key: wandb-api-key, optional: true}}
             resources:
               limits: {cpu: "4", memory: 16Gi}
-              requests: {cpu: "4", memory: 16Gi}
+              requests: {cpu: "2", memory: 8Gi}
             securityContext: &restricted
               allowPrivilegeEscalation: false
               capabilities: {drop: [ALL]}
@@ -87,7 +88,8 @@ spec:
               env: *environment
               resources:
                 limits: {cpu: "16", memory: 128Gi, nvidia.com/gpu: "1"}
-                requests: {cpu: "16", memory: 128Gi, nvidia.com/gpu: "1"}
+                # Enough for the reference job, and little enough for a node with 4 CPUs and 32 GiB.
+                requests: {cpu: "3", memory: 24Gi, nvidia.com/gpu: "1"}
               securityContext: *restricted
               volumeMounts: *mounts
           volumes: [*data, *runs, *shm]

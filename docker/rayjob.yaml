@@ -52,7 +52,7 @@ spec:
                   valueFrom: {secretKeyRef: {name: quorum-keys, key: wandb-api-key, optional: true}}
               resources:
                 limits: {cpu: "4", memory: 16Gi}
-                requests: {cpu: "4", memory: 16Gi}
+                requests: {cpu: "2", memory: 8Gi}
               securityContext: &restricted
                 allowPrivilegeEscalation: false
                 capabilities: {drop: [ALL]}
@@ -88,7 +88,8 @@ spec:
                 env: *environment
                 resources:
                   limits: {cpu: "16", memory: 128Gi, nvidia.com/gpu: "1"}
-                  requests: {cpu: "16", memory: 128Gi, nvidia.com/gpu: "1"}
+                  # Enough for the reference job, and little enough for a node with 4 CPUs and 32 GiB.
+                  requests: {cpu: "3", memory: 24Gi, nvidia.com/gpu: "1"}
                 securityContext: *restricted
                 volumeMounts: *mounts
             volumes: [*data, *runs, *shm]

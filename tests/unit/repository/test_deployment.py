@@ -3,6 +3,7 @@
 import re
 import shlex
 from collections.abc import Iterator
+from pathlib import Path
 from typing import Any
 
 import pytest
@@ -15,6 +16,7 @@ from conf.load import load
 from conf.schema.benchmark import BirdBenchmark, SpiderBenchmark
 from conf.schema.reward_commands import RewardHttpConfig
 from conf.schema.root import TrainConfig
+from operate.jobs.service.app import HEALTH
 from operate.serve import ServeRefused, access
 from tests.support.paths import ROOT
 
@@ -151,7 +153,7 @@ def test_the_ray_jobs_entrypoint_is_a_valid_training():
 
 def test_compose_opens_ports_to_this_machine_alone_and_mounts_databases_read_only():
     services = read("compose.yaml")["services"]
-    assert set(services) == {"head", "worker", "rewards", "serve"}
+    assert set(services) == {"head", "worker", "jobs", "rewards", "serve"}
     for service in services.values():
         assert any(volume.endswith(":/data:ro") for volume in service["volumes"])
         assert service["read_only"] is True
@@ -178,6 +180,51 @@ def test_compose_serves_a_project_that_it_can_write_and_only_with_a_key():
     assert service["ports"][0].endswith(f":{arguments.port}")
     with pytest.raises(ServeRefused, match="no key is set"):
         access(arguments.host, arguments.port, [], {"VLLM_API_KEY": ""})
+
+
+def test_compose_starts_the_trainer_service_on_request_in_a_folder_that_the_head_sees():
+    services = read("compose.yaml")["services"]
+    service = services["jobs"]
+    program, verb, *words = shlex.split(service["command"])
+    served = parser("operate.jobs").parse_args(words)
+    assert (program, verb, served.address) == ("quorum", "jobs", "http://head:8265")
+    assert Path(served.dir).is_relative_to("/runs")
+    assert service["volumes"] == services["head"]["volumes"] == services["worker"]["volumes"]
+    assert service["ports"][0].endswith(f":{served.port}")
+    assert service["healthcheck"]["test"][-1] == f"http://127.0.0.1:{served.port}{HEALTH}"
+    assert service["restart"] == "unless-stopped"
+    assert [name for name, one in services.items() if "profiles" not in one] == ["head", "worker", "rewards"]
+    assert "/docker/.env" in (ROOT / ".gitignore").read_text().split()
+
+
+def test_the_trainer_service_restarts_in_the_head_pod_with_its_token_and_its_disk():
+    cluster, added = read("raycluster.yaml"), read("raycluster.jobs.yaml")["spec"]["headGroupSpec"]
+    pod = next(pods("raycluster.yaml"))
+    assert not pod.keys() & added["template"]["spec"].keys(), "a merge patch replaces whole lists"
+    (head,), (sidecar,) = pod["containers"], added["template"]["spec"]["initContainers"]
+    program, verb, *words = sidecar["args"]
+    served = parser("operate.jobs").parse_args(words)
+    assert (program, verb, sidecar["restartPolicy"]) == ("quorum", "jobs", "Always")
+    assert (sidecar["image"], sidecar["securityContext"]) == (head["image"], head["securityContext"])
+    assert sidecar["volumeMounts"] == [mount for mount in head["volumeMounts"] if mount["name"] != "shm"]
+    assert Path(served.dir).is_relative_to("/runs")
+    assert sidecar["livenessProbe"]["httpGet"] == {"path": HEALTH, "port": served.port}
+    assert [port["port"] for port in added["headService"]["spec"]["ports"]] == [served.port]
+    token = {"secretKeyRef": {"name": cluster["metadata"]["name"], "key": "auth_token"}}
+    assert sidecar["env"] == [{"name": "RAY_AUTH_TOKEN", "valueFrom": token}]
+
+
+@pytest.mark.parametrize("name", ["raycluster.yaml", "rayjob.yaml"])
+def test_a_worker_asks_for_the_reference_job_and_fits_a_node_of_4_cpus_and_32_gib(name):
+    _, worker = pods(name)
+    requests = worker["containers"][0]["resources"]["requests"]
+    assert 2 <= int(requests["cpu"]) < 4
+    assert 15 <= int(requests["memory"].removesuffix("Gi")) <= 24
+
+
+def test_the_gpu_image_finds_the_driver_where_googles_kubernetes_mounts_it():
+    stage = (DOCKER / "Dockerfile").read_text().partition(" AS gpu\n")[2]
+    assert {"LD_LIBRARY_PATH=/usr/local/nvidia/lib64", "PATH=$PATH:/usr/local/nvidia/bin"} <= set(stage.split())
 
 
 def test_the_image_holds_every_package_and_runs_as_nobody_special():
