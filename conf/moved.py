@@ -24,6 +24,7 @@ MODULES = {
     "measure.processes": "conf.logged_process",
     "measure.runs": "trainer.planned_runs",
     "operate.chat.training_file": "operate.ask.training_file",
+    "operate.export.origin": "records.origin",
     "operate.trained_run": "records.trained_run",
     "records.index.index": "records.run_index",
     "rewards.components.penalties": "rewards.components.earlier_penalties",

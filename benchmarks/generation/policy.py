@@ -82,7 +82,9 @@ def generate(config: BenchmarkConfig, questions: Sequence[Question], output: Pat
                     f"{error}; the same command continues after {len(progress.done)} questions"
                 ) from error
         predictions = progress.predictions(questions, thinking=config.prompt.thinking)
-    return Predictions(source=config.model.path, predictions=predictions, start_s=start_s, queue_s=waited_s, seconds=seconds)
+    return Predictions(
+        source=config.model.path, predictions=predictions, start_s=start_s, queue_s=waited_s, seconds=seconds
+    )
 
 
 def _prompts(

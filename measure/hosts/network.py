@@ -7,6 +7,7 @@ name: all of them end with this process, however it ends.
 import json
 import os
 import shutil
+import signal
 import subprocess
 import sys
 import time
@@ -122,6 +123,11 @@ class Host:
             subprocess.run(command, check=True, capture_output=True, text=True, timeout=START_S)
         except subprocess.CalledProcessError as error:
             raise NoNamespaces(f"ip {' '.join(words)} fails here: {error.stderr.strip()}") from error
+
+    def wake_commands(self) -> None:
+        """nsenter stops when its command is stopped, and would then never take note of that command's end."""
+        for process in self._started:
+            process.send_signal(signal.SIGCONT)
 
     def kill(self) -> None:
         """Ends all its processes at once. May be called twice."""

@@ -4,7 +4,8 @@ One real training runs, and holds the head's CPUs. The other jobs are copies of 
 head is down. The waiting ones get real drivers as the service sees fit.
 """
 
-import os
+import json
+import sqlite3
 import statistics
 import time
 from contextlib import closing, suppress
@@ -12,14 +13,13 @@ from typing import Any
 
 import psutil
 
-from measure.hosts.network import USER
 from measure.service.restarts import JOB
-from measure.service.team import ADDRESS, Jobs, Team
-from operate.jobs.service.order import FRONT_DRIVERS
-from operate.jobs.service.store import FILE, JobRecord, JobStore
+from measure.service.team import ADDRESS, FOLDER, Jobs, Team
 
 SIZES = ((20, 100), (200, 1000))
 REPEATS = 9
+WAITING_DRIVERS = 3
+"""The service starts so many."""
 _PAGE = f"""
 import httpx, os, time
 client = httpx.Client(base_url="{ADDRESS}", headers={{"Authorization": "Bearer " + os.environ["RAY_AUTH_TOKEN"]}})
@@ -67,29 +67,27 @@ def _measure_size(team: Team, waiting: int, finished: int) -> dict[str, float]:
 
 def _has_settled(jobs: Jobs, step: int) -> bool:
     asking = [job for job in jobs.values() if job["state"] == "waiting" and job["resources"]]
-    return len(asking) == FRONT_DRIVERS and jobs["holder"]["step"] > step + 5
+    return len(asking) == WAITING_DRIVERS and jobs["holder"]["step"] > step + 5
 
 
 def _add_copies(team: Team, waiting: int, finished: int) -> None:
-    with closing(JobStore(team.folder / FILE)) as store:
-        holder = store.list_jobs()[0]
-        names = [f"waiting{number}" for number in range(waiting)] + [f"done{number}" for number in range(finished)]
-        for name in (name for name in names if store.find(name) is None):
-            changes = {
-                "run": name,
-                "results": f"{holder.submission.results}-{name}",
-                "arguments": (*holder.submission.arguments, f"run.name=holder-{name}"),
-            }
-            copy = JobRecord(
-                id=name,
-                submission=holder.submission.model_copy(update=changes),
-                run_name=name,
-                sequence=len(store.list_jobs()) + 1,
-                submitted_s=time.time(),
-            )
-            ended = {"outcome": "SUCCEEDED", "ended_s": time.time(), "progress": holder.progress}
-            store.put(copy.model_copy(update=ended) if name.startswith("done") else copy)
-    os.chown(team.folder / FILE, USER, USER)
+    names = [f"waiting{number}" for number in range(waiting)] + [f"done{number}" for number in range(finished)]
+    with closing(sqlite3.connect(team.folder / "jobs.db")) as connection, connection:
+        records = [json.loads(text) for (text,) in connection.execute("SELECT record FROM jobs ORDER BY rowid")]
+        for sequence, name in enumerate(names, start=records[-1]["sequence"] + 1):
+            copy = _copy_record(records[0], name) | {"sequence": sequence}
+            connection.execute("INSERT OR IGNORE INTO jobs VALUES (?, ?)", (name, json.dumps(copy)))
+
+
+def _copy_record(holder: dict[str, Any], name: str) -> dict[str, Any]:
+    submission = holder["submission"] | {
+        "run": name,
+        "results": f"{FOLDER}/runs/{name}",
+        "arguments": [*holder["submission"]["arguments"], f"run.name={name}"],
+    }
+    copy = {"id": name, "submission": submission, "run_name": name, "submitted_s": time.time()}
+    ended = {"outcome": "SUCCEEDED", "ended_s": time.time(), "progress": holder["progress"]}
+    return copy | ended if name.startswith("done") else copy
 
 
 def _time_list(team: Team) -> float:

@@ -59,6 +59,7 @@ class Team:
                 for process in processes:
                     with suppress(psutil.NoSuchProcess):
                         end(process)
+            self.head.wake_commands()
             time.sleep(0.2)
 
     def submit(self, *words: str) -> str:

@@ -7,7 +7,7 @@ Guarantees: it listens on the loopback address, and answers neither pages of oth
 import socket
 import sys
 from collections.abc import Callable
-from typing import Protocol, TypeVar
+from typing import Any, Protocol, TypeVar
 
 import uvicorn
 from fastapi import FastAPI, Request
@@ -229,7 +229,7 @@ def build_app(session: Session, main: MainThread) -> FastAPI:
     @app.get("/")
     async def page() -> HTMLResponse:
         title, scripts = f"{session.title} · Quorum", ["chart.js", "request.js", "chat.js", "names.js"]
-        values = {"session": session, "exchanges": list(session.exchanges), **HELPERS}
+        values: dict[str, Any] = {"session": session, "exchanges": list(session.exchanges), **HELPERS}
         html = render("chat.html.j2", title=visible(title), package=PACKAGE, scripts=scripts, live=True, **values)
         return HTMLResponse(html, headers=HEADERS)
 

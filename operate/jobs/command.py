@@ -1,7 +1,8 @@
 """quorum submit: runs a training or a benchmark as a Ray job.
 
 cluster.address selects the cluster: the address of its trainer service, such as http://HEAD:8266, or Ray's own, such as
-http://HEAD:8265. Without it, a Ray head is started on this machine, and the job runs here.
+http://HEAD:8265. Without it, the job goes to a service that $RAY_API_SERVER_ADDRESS names. If there is none, a Ray
+head is started on this machine, and the job runs here.
 
 Examples:
   quorum submit experiment=quickstart --follow
@@ -27,7 +28,7 @@ from conf.stray_words import YAML_SUFFIXES, refuse_stray_words
 from conf.terminal import coloured, say, tell_errors, visible
 from operate.jobs.client import ADDRESS_VARIABLE, JobsClient
 from operate.jobs.head import running_head, start_head
-from operate.jobs.service_client import Client, ServiceClient, connect
+from operate.jobs.service_client import Client, ServiceClient, choose_cluster, connect
 from operate.jobs.settings import KINDS, JobSettings, choose_base, prepare, take_address
 from operate.jobs.submit import SubmitFailed, submit, submit_to_service
 
@@ -64,7 +65,7 @@ def prepare_job(
     typed: Sequence[str],
     base: Path | None,
     *,
-    choose_address: Callable[[str | None], str | None] = lambda named: named,
+    choose_address: Callable[[str | None], str | None] = choose_cluster,
 ) -> tuple[str | None, str, JobSettings]:
     """The address of the cluster, the module to run, and its settings. `choose_address` gets the value of
     cluster.address. Raises QuorumError.

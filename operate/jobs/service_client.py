@@ -2,6 +2,7 @@
 
 import hashlib
 import json
+import os
 import secrets
 import tempfile
 from collections.abc import Iterator, Mapping, Sequence
@@ -15,7 +16,7 @@ from urllib.request import Request, urlopen
 from conf.errors import ConfigError
 from conf.terminal import say
 from conf.web.address import keep_from_proxy
-from conf.web.cluster_token import auth_headers, name_submitter
+from conf.web.cluster_token import ADDRESS_VARIABLE, auth_headers, name_submitter
 from conf.web.run_address import RunAddress
 from conf.web.service_connection import SILENCE_S, ServiceConnection, ServiceRefused, poll_service
 from operate.jobs.client import CODE, FOLDER, RUN, SUBMITTER, JobInfo, JobsClient, JobUnknown
@@ -147,9 +148,9 @@ class ServiceClient:
         return LogPart.model_validate(part)
 
     def _ask(self, method: str, route: str, message: Submission | Order | None = None) -> ServedJob:
-        options = {} if message is None else {"json": message.model_dump(mode="json")}
-        patience = {"timeout": LAY_OUT_S} if isinstance(message, Submission) and message.inputs else {}
-        reply = self._connection.ask(method, route, **options, **patience)
+        body = None if message is None else message.model_dump(mode="json")
+        timeout = LAY_OUT_S if isinstance(message, Submission) and message.inputs else SILENCE_S
+        reply = self._connection.ask(method, route, json=body, timeout=timeout)
         return self._describe(JobView.model_validate(reply))  # a later service may say more
 
     def _describe(self, view: JobView) -> ServedJob:
@@ -173,6 +174,17 @@ def connect(address: str) -> Client:
     """The client for whichever answers at the address. If nothing does, Ray's client says so at its first request."""
     ray = JobsClient(address)  # it refuses what is no address
     return find_service(ray.address) or ray
+
+
+def choose_cluster(named: str | None) -> str | None:
+    """The address to which a job goes; None for a head on this machine. `named` is the value of cluster.address.
+
+    ADDRESS_VARIABLE counts only if it names a service: with Ray's address there, a job has always run on this machine.
+    """
+    if named is not None:
+        return named
+    service = find_service(os.environ.get(ADDRESS_VARIABLE) or None)
+    return service.address if service else None
 
 
 def find_service(address: str | None) -> ServiceClient | None:

@@ -53,7 +53,7 @@ def locate_runs(config: JobConfig, service: ServiceClient) -> HeadPaths:
 def place_on_head(config: JobConfig, service: ServiceClient) -> HeadPaths:
     """Sends the inputs that the head lacks. Raises QuorumError."""
     folder, here = Path(service.about.folder), path_settings(absolute(config, Path.cwd()))
-    outputs = {
+    outputs: Paths = {
         name: _place_output(value, folder / "benchmarks" if name == "output" else folder)
         for name, value in path_settings(config).items()
         if name in _WRITTEN or value.startswith(_CACHES) or (name == _STORE and not os.path.exists(here[name]))

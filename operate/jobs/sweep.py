@@ -15,6 +15,7 @@ from conf.schema.root import TrainConfig
 from conf.sweep import combinations
 from conf.terminal import say
 from operate.jobs.client import FOLDER, JobInfo, JobsClient, JobsUnavailable, JobUnknown
+from operate.jobs.service_client import choose_cluster
 from operate.jobs.settings import KINDS, ON_CLUSTER, JobSettings, choose_base, prepare, take_address
 from records.index.register import index_path
 from trainer.sweep import check_sweep, name_runs, write_compare_command
@@ -40,7 +41,7 @@ def prepare_sweep(typed: Sequence[str], base: Path | None) -> tuple[str | None, 
         lines.append(CommandLine(typed=(*overrides, ON_CLUSTER)))
     if len(addresses) > 1:
         raise ConfigError("a sweep goes to one cluster: give cluster.address one value")
-    (address,) = addresses
+    address = choose_cluster(addresses.pop())
     jobs = []
     for line in name_runs(lines, found):
         overrides = [setting for setting in line.settings if setting != ON_CLUSTER]

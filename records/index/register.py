@@ -7,7 +7,7 @@ import json
 import logging
 import os
 import subprocess
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from importlib import metadata
 from pathlib import Path
@@ -174,14 +174,12 @@ def record_stopped(folder: Path, cause: str) -> bool:
     return True
 
 
-def record_finished(folder: Path, saved_step: int, index: RunIndex) -> bool:
+def record_finished(folder: Path, saved_step: int, index: RunIndex, write_reports: Callable[[Path], None]) -> bool:
     """Completes the summary, report and index row of a run that was killed after the checkpoint of its last step.
     The caller holds the folder's lock. `saved_step` is the step of the newest checkpoint.
 
     Returns False, and writes nothing, for any other run. Raises QuorumError and OSError.
     """
-    from records.report.run_page import write_curve, write_report  # slow to import
-
     stored = read_summary(folder)
     row = _find_row(index, folder)
     if stored is None and _has_done_its_steps(folder, saved_step):
@@ -190,8 +188,7 @@ def record_finished(folder: Path, saved_step: int, index: RunIndex) -> bool:
         summary = TypeAdapter(RunSummary).validate_python(stored)
     else:
         return False
-    write_report(folder)
-    write_curve(folder)
+    write_reports(folder)
     if row is not None:  # last, as at the end of a run: it tells that nothing else is missing
         index.put(_end_row(row, summary))
     return True

@@ -119,6 +119,13 @@ def test_a_sweep_ends_with_a_command_that_compares_its_addresses(served, run):
     assert f"quorum runs compare {served.address}/runs/sweep-seed_1 {served.address}/runs/sweep-seed_2\n" in said.err
 
 
+def test_a_service_in_the_environment_gets_a_job_that_names_no_cluster(served, monkeypatch):
+    monkeypatch.setattr(sys, "argv", ["quorum", *OWN])
+    monkeypatch.setattr(submit_command, "start_head", lambda cpus: pytest.fail("a head was started here"))
+    assert submit_command.main() == 0
+    assert served.http.get("/api/jobs").json()["total"] == 1
+
+
 def test_a_lost_reply_makes_no_second_job(served, run, monkeypatch):
     ask_once, lost = ServiceConnection.ask_once, []
 
