@@ -2,6 +2,7 @@
 
 import time
 from collections.abc import Sequence
+from pathlib import Path
 
 from rich.console import Console, Group, RenderableType
 from rich.live import Live
@@ -17,6 +18,7 @@ from records.files import Json
 from records.report.curves import merged
 from records.report.page import interval
 from records.report.run_page import RunView
+from records.run_folder import CONFIG, read_config
 from records.sinks.console import HEADLINE, Pace, PlainConsole, duration
 
 POLL_S = 1.0
@@ -119,6 +121,14 @@ def _sft_line(row: Json) -> str:
     return "  ".join([f"SFT step {row['step']}/{row.get('sft/steps', 0):.0f}", *found]) if found else ""
 
 
+def _open_lines(console: Console, path: Path, run: RunView) -> PlainConsole:
+    """Under a time limit, the steps of a running training are only an estimate, and none at all before its first."""
+    pipeline = read_config(path).get("pipeline", {}) if run.status in _ALIVE and (path / CONFIG).is_file() else {}
+    if pipeline.get("minutes"):
+        return PlainConsole(console, steps=pipeline["steps"], minutes=pipeline["minutes"])
+    return PlainConsole(console, steps=run.steps)
+
+
 def _follow_in_lines(live: LiveRun, console: Console) -> None:
     run = live.refresh()
     lines: PlainConsole | None = None
@@ -130,7 +140,7 @@ def _follow_in_lines(live: LiveRun, console: Console) -> None:
                 console.print(line, markup=False, highlight=False)
         of_sft = len(run.sft_rows)
         if live.rows and not run.in_sft:
-            lines = lines or PlainConsole(console, steps=run.steps)
+            lines = lines or _open_lines(console, live.path, run)
             for row in live.rows[shown:]:
                 lines.write(row)
             shown = len(live.rows)

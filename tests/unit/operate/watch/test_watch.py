@@ -164,6 +164,17 @@ def test_without_a_terminal_every_row_is_one_line_and_the_end_is_told(tmp_path: 
     assert [line.split("  ")[0] for line in lines] == ["step 0/3", "step 1/3", "step 2/3", "step 3/3", "demo: finished"]
 
 
+def test_a_run_with_a_time_limit_is_not_said_to_have_0_steps_before_its_first(tmp_path: Path, make_run, monkeypatch):
+    path = make_run(tmp_path / "demo", steps=0, asked=9, finished=False)
+    config = path / "config.yaml"
+    config.write_text(config.read_text().replace("  steps: 9\n", "  steps: 9\n  minutes: 5\n"))
+    out = io.StringIO()
+    with RunFolder(path, resume=True) as training:
+        monkeypatch.setattr("operate.watch.terminal.time.sleep", lambda seconds: training.close())
+        follow(LiveRun(path), Console(file=out, width=80))
+    assert out.getvalue().startswith("step 0  ")
+
+
 @pytest.fixture
 def server(tmp_path: Path, make_run) -> Iterator[WatchServer]:
     with WatchServer(make_run(tmp_path / "run", steps=5, asked=9, finished=False)) as opened:
