@@ -10,7 +10,7 @@ A private Ray has one job and needs no group. Without one, the functions here ch
 import asyncio
 import logging
 import math
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, field, replace
 from typing import Any
@@ -21,7 +21,7 @@ from rollout.autoscaler import Scaling, ask_autoscaler
 from rollout.capacity import read_capacity
 from rollout.reservations import Resources, add_resources, describe_resources, name_group
 from rollout.turns import Turn
-from rollout.waiting import WaitLimit, WaitLog
+from rollout.waiting import SLOW_START_S, WaitLimit, WaitLog
 
 logger = logging.getLogger(__name__)
 
@@ -30,6 +30,8 @@ EXPLAIN_S = 2.0
 """Pause between two looks at the whole cluster, seconds."""
 SETTLE_S = 5.0
 """How long Ray may take to move a lost bundle to a machine that is free, seconds."""
+STUCK_S = 15.0
+"""An autoscaler has decided on a new demand after so long."""
 _ROUNDING = 1e-9
 _open: list["Placement"] = []
 """The placement of this driver, if it has one."""
@@ -115,9 +117,12 @@ class Placement:
         self._cards: dict[int, tuple[str, list[str]]] = {}
         """The node and the GPUs of each bundle that has some."""
 
-    async def reserve(self, demand: Demand, *, avoid: Sequence[str] = ()) -> None:
+    async def reserve(
+        self, demand: Demand, *, avoid: Sequence[str] = (), when_stuck: Callable[[], object] = lambda: None
+    ) -> None:
         """Gives back what the job holds, and waits until it has all of `demand`, on other nodes than those with the
-        ids `avoid`. A job of the trainer service first waits for its turn. Raises ResourcesMissing.
+        ids `avoid`. A job of the trainer service first waits for its turn, and calls `when_stuck` while it waits for
+        machines that are not on their way. Raises ResourcesMissing.
         """
         import ray
 
@@ -131,7 +136,7 @@ class Placement:
             name = name_group(self._job)
             self._group = ray.util.placement_group(bundles, "PACK", name=name, bundle_label_selector=selectors)
             self.demand = demand
-            await self._wait_for_group(log, limit, avoid)
+            await self._wait_for_group(log, limit, avoid, when_stuck)
             if await self.turn.claim(log):
                 break
             self.release()
@@ -139,16 +144,20 @@ class Placement:
         log.end(f"got {describe_resources(resources)}")
         await self._settle()
 
-    async def _wait_for_group(self, log: WaitLog, limit: WaitLimit, avoid: Sequence[str]) -> None:
+    async def _wait_for_group(
+        self, log: WaitLog, limit: WaitLimit, avoid: Sequence[str], when_stuck: Callable[[], object]
+    ) -> None:
         group_id = self._group.id.hex()
         while not await self._is_whole_within(EXPLAIN_S):
             capacity, scaling = read_capacity(group_id, avoid), ask_autoscaler(group_id)
             reason = limit.check(capacity, scaling, log.seconds)
             log.tell(reason)
-            if not capacity.could_hold(limit.bundles):
-                self.turn.tell("machines", reason)
-            else:
+            if capacity.could_hold(limit.bundles):
                 self.turn.tell("growing" if scaling is Scaling.GROWING else "asking", reason)
+                continue
+            self.turn.tell("machines", reason)
+            if self.turn.is_served and log.seconds >= (SLOW_START_S if scaling is Scaling.GROWING else STUCK_S):
+                when_stuck()
 
     async def restore(self, *, missing_s: float) -> None:
         """Returns when all bundles can take new actors; the old ones must have ended. A job that has lost a machine for

@@ -76,6 +76,11 @@ class Turn:
         self._folder = Path(folder) if folder else None
         self._request = Request()
 
+    @property
+    def is_served(self) -> bool:
+        """Whether the job is one of the trainer service."""
+        return self._folder is not None
+
     def ask_for(self, resources: Resources, shape: str) -> None:
         """From now on, later jobs wait for this one."""
         self._send(Request(phase="asking", resources=dict(resources), shape=shape))

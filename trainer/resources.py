@@ -8,11 +8,12 @@ in the resources of GRPO, unless there is no GRPO or the stage is bound to the m
 import asyncio
 import os
 import time
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import ExitStack, contextmanager
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
+from threading import Event
 
 from conf.schema.root import TrainConfig
 from records.index.register import JOB_ID
@@ -79,11 +80,8 @@ class RunResources:
         maker = None
         with ExitStack() as turn:
             if self._placement is not None:
-                stage = Path(self._config.sft.cache) / name
                 with self._waiting():
-                    maker = turn.enter_context(take_turn(stage, self._job, self._placement.turn))
-                    if alone or not stage.is_dir():
-                        self._reserve_for_sft(self._placement, alone=alone)
+                    maker = self._take_stage(self._placement, Path(self._config.sft.cache) / name, turn, alone=alone)
             yield maker
 
     def reserve_for_grpo(self) -> None:
@@ -106,12 +104,27 @@ class RunResources:
         """Whether other jobs hold the machines that could replace a lost one."""
         return self._placement is not None and self._placement.is_displaced()
 
-    def _reserve_for_sft(self, placement: Placement, *, alone: bool) -> None:
+    def _take_stage(self, placement: Placement, stage: Path, turn: ExitStack, *, alone: bool) -> str | None:
+        """Waits for the stage's turn, which `turn` then holds, and for resources. While the cluster is too small for
+        this job, it leaves the stage to others, which may fit.
+        """
+        while True:
+            maker = turn.enter_context(take_turn(stage, self._job, placement.turn))
+            left_to_others = Event()
+            turn.callback(left_to_others.set)
+            if alone or not stage.is_dir():
+                self._reserve_for_sft(placement, turn.close, alone=alone)
+            if stage.is_dir() or not left_to_others.is_set():
+                return maker
+            placement.turn.tell("asking")  # first, so that it keeps its place
+            placement.release()
+
+    def _reserve_for_sft(self, placement: Placement, when_stuck: Callable[[], None], *, alone: bool) -> None:
         """Asks again if the stage was given a new machine that turns out not to see the databases."""
         while True:
             check_room_for_sft(self._config, self.nodes)
             demand = demand_for_sft(self._config, self.nodes, alone=alone)
-            asyncio.run(placement.reserve(demand))
+            asyncio.run(placement.reserve(demand, when_stuck=when_stuck))
             self._meet_new_nodes(placement)
             given = placement.list_nodes()[demand.rank_bundle(0)]
             if not any(node.id == given and node.lacks for node in self.nodes):

@@ -11,7 +11,7 @@ from measure.service.team import Team
 from records.files import read_rows
 from records.run_folder import LEDGER, read_summary
 
-STEPS = 8
+STEPS = 40
 JOB = (*SMALL, f"pipeline.steps={STEPS}", "sft.threads=1", "rollout.workers=1", "learner.threads=1")
 """It needs both of the head's CPUs."""
 UNDISTURBED = "undisturbed"
@@ -21,9 +21,10 @@ def measure_restarts(team: Team, trials: int = 8) -> dict[str, Any]:
     team.submit(*JOB, f"run.name={UNDISTURBED}")
     job = team.await_end()[UNDISTURBED]
     moments = random.Random(0)
-    rows = []
+    # One moment in each equal part of a job's time, so that SFT, the start of the actors and GRPO are all hit.
+    part_s, rows = (job["ended_s"] - job["started_s"]) / trials, []
     for trial in range(1, trials + 1):
-        rows.append(_kill_once(team, trial, moments.uniform(0, job["ended_s"] - job["started_s"])))
+        rows.append(_kill_once(team, trial, part_s * moments.uniform(trial - 1, trial)))
         say(str(rows[-1]))
     return {"trials": rows, "passed": sum(row["passed"] for row in rows)}
 

@@ -35,7 +35,7 @@ def test_a_training_and_a_benchmark_behind_it_outlive_the_head_and_the_model_com
     sampling = ("workers=1", "sampling.n=2", "sampling.max_tokens=8")
     team.submit("bench", "jsonl", "data.questions=questions.jsonl", f"model.path={run}", *sampling, "output=scored")
     checkpoints = team.folder / "runs" / "mine" / "checkpoints"
-    team.await_jobs(lambda jobs: any(checkpoints.glob("step-00000[2-9]")))
+    team.await_jobs(lambda jobs: any(int(folder.name[5:]) for folder in checkpoints.glob("step-*")))
     team.kill_head()
     team.start_head()
     training, benchmark = team.await_end().values()
