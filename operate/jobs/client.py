@@ -111,7 +111,9 @@ class JobInfo:
 class JobsClient:
     """The jobs of one cluster, by the address of its dashboard."""
 
-    def __init__(self, address: str) -> None:
+    def __init__(self, address: str, *, expected: str = "Ray Jobs API") -> None:
+        """`expected` names what should answer there, for the message if nothing does."""
+        self._expected = expected
         if "@" in address:
             raise JobsUnavailable(f"the address of the dashboard: {NO_PASSWORD}")
         if not address.startswith(("http://", "https://")):
@@ -215,9 +217,7 @@ class JobsClient:
             raise JobsUnavailable(f"{self.address} is not a dashboard of Ray") from error
         except (OSError, ValueError) as error:
             reason = first_line(error, otherwise="it does not say why")
-            raise JobsUnavailable(
-                f"no trainer service and no Ray Jobs API answers at {self.address}: {reason}"
-            ) from error
+            raise JobsUnavailable(f"no {self._expected} answers at {self.address}: {reason}") from error
 
     @cached_property
     def _ray(self) -> Any:

@@ -22,6 +22,7 @@ from pathlib import Path
 from conf.arguments import parser
 from conf.buckets import bucket_key
 from conf.errors import ConfigError, QuorumError
+from conf.load import quoted
 from conf.own_files import read_command_line
 from conf.schema.root import TrainConfig
 from conf.stray_words import YAML_SUFFIXES, refuse_stray_words
@@ -73,8 +74,10 @@ def prepare_job(
     if words and words[0] == IMPROVE:
         from operate.jobs.improve import MODULE, prepare_round  # slow to import
 
-        address, settings = prepare_round(words[1:], typed, base)
-        return choose_address(address), MODULE, settings
+        address = choose_address(take_address(read_command_line(typed, "train").settings)[0])
+        chosen = [f"cluster.address={quoted(address)}"] if address else []
+        address, settings = prepare_round(words[1:], [*typed, *chosen], base)
+        return address, MODULE, settings
     kind = KINDS.get(tuple(words) or ("train",))
     if kind is None:
         known = ", ".join(" ".join(verb) for verb in KINDS)

@@ -3,6 +3,7 @@
 import hashlib
 import json
 import os
+import re
 import secrets
 import tempfile
 from collections.abc import Iterator, Mapping, Sequence
@@ -10,14 +11,13 @@ from dataclasses import dataclass
 from functools import lru_cache, partial
 from http.client import HTTPException
 from pathlib import Path
-from urllib.parse import quote
 from urllib.request import Request, urlopen
 
 from conf.errors import ConfigError
 from conf.terminal import say
 from conf.web.address import keep_from_proxy
 from conf.web.cluster_token import ADDRESS_VARIABLE, auth_headers, name_submitter
-from conf.web.run_address import RunAddress
+from conf.web.run_address import NAME, RunAddress
 from conf.web.service_connection import SILENCE_S, ServiceConnection, ServiceRefused, poll_service
 from operate.jobs.client import CODE, FOLDER, RUN, SUBMITTER, JobInfo, JobsClient, JobUnknown
 from operate.jobs.service.messages import About, JobList, JobView, LogPart, Order, Submission
@@ -51,12 +51,15 @@ class ServiceClient:
 
     def job(self, identity: str) -> ServedJob:
         """Raises JobUnknown."""
+        unknown = JobUnknown(f"{self.address}: a job {identity} does not exist")
+        if not re.fullmatch(NAME, identity):  # it could lead to another route
+            raise unknown
         try:
             return self._ask("GET", _route(identity))
         except ServiceRefused as error:
             if error.status != 404:
                 raise
-            raise JobUnknown(f"{self.address}: a job {identity} does not exist") from error
+            raise unknown from error
 
     def logs(self, identity: str) -> str:
         return self._connection.read_text(f"{_route(identity)}/log")
@@ -172,7 +175,7 @@ Client = JobsClient | ServiceClient
 
 def connect(address: str) -> Client:
     """The client for whichever answers at the address. If nothing does, Ray's client says so at its first request."""
-    ray = JobsClient(address)  # it refuses what is no address
+    ray = JobsClient(address, expected="trainer service and no Ray Jobs API")  # it refuses what is no address
     return find_service(ray.address) or ray
 
 
@@ -229,7 +232,7 @@ def _read_pieces(file: Path) -> Iterator[bytes]:
 
 
 def _route(identity: str) -> str:
-    return f"/api/jobs/{quote(identity, safe='')}"
+    return f"/api/jobs/{identity}"
 
 
 def _write_order() -> Order:

@@ -21,8 +21,10 @@ from dataclasses import replace
 from datetime import datetime
 from pathlib import Path
 
+from pydantic import ValidationError
+
 from conf import PACKAGES
-from conf.errors import QuorumError
+from conf.errors import ConfigError, QuorumError, first_line
 from conf.options import FOLDER as CONF
 from conf.web.run_address import make_plain
 from conf.web.service_connection import ServiceRefused, ServiceUnavailable
@@ -179,6 +181,8 @@ def submit_to_service(service: ServiceClient, *, python: str, module: str, setti
                 reserves=settings.reserves,
             )
             return service.submit(identity, submission).id
+        except ValidationError as error:
+            raise ConfigError(f"the job cannot be sent: {first_line(error, otherwise='a value is unfit')}") from error
         except ServiceRefused as error:
             raise SubmitFailed(f"{service.address} did not take the job: {error}") from error
         except ServiceUnavailable as error:

@@ -1,11 +1,14 @@
 """What a waiting job says, and when it gives up."""
 
+from types import SimpleNamespace
+
 import pytest
 
+from conf.events import Lines, listening
 from rollout.autoscaler import Scaling
 from rollout.capacity import Capacity
 from rollout.reservations import find_owner, name_group, read_wait
-from rollout.waiting import ResourcesMissing, WaitLimit
+from rollout.waiting import ResourcesMissing, WaitLimit, WaitLog
 
 CARD, PROCESS = {"CPU": 8, "GPU": 1}, {"CPU": 1, "GPU": 1}
 EMPTY = Capacity(machines=[{}], free={}, holders={})
@@ -64,6 +67,7 @@ def test_the_time_behind_other_jobs_does_not_shorten_the_wait_for_a_machine():
 def test_the_last_line_of_the_queue_counts():
     log = "queue: waiting for 2 CPUs, held by a\nstill working\n"
     assert read_wait(log) == "waiting for 2 CPUs, held by a"
+    assert read_wait("queue: waiting for 2 CPUs, held by a (waited 45 s)") == "waiting for 2 CPUs, held by a"
     assert read_wait(f"{log}queue: got 2 CPUs after 9 s\nstep 1\n") is None
 
 
@@ -76,3 +80,19 @@ def test_a_job_could_start_only_beside_the_holders_and_before_nobody():
     assert FULL.could_start([PROCESS])
     assert not FULL.could_start([PROCESS] * 2)
     assert not Capacity(machines=[CARD], free=CARD, holders={}, others_wait=True).could_start([PROCESS])
+
+
+def test_a_repeated_line_has_the_time_waited(monkeypatch):
+    now, lines = 0.0, []
+    monkeypatch.setattr("rollout.waiting.time", SimpleNamespace(monotonic=lambda: now))
+    log = WaitLog()
+    with listening(Lines(lines.append)):
+        for now in (0.0, 10.0, 20.0):  # noqa: B007
+            log.tell("2 CPUs")
+    assert lines == ["queue: waiting for 2 CPUs", "queue: waiting for 2 CPUs (waited 20 s)"]
+
+
+def test_machines_that_take_long_to_start_are_worth_a_look():
+    limit = WaitLimit(bundles=[{"CPU": 1}], missing_s=600)
+    assert limit.check(EMPTY, Scaling.GROWING, 0).endswith("the autoscaler is starting machines")
+    assert "kubectl describe pod" in limit.check(EMPTY, Scaling.GROWING, 600)

@@ -152,6 +152,16 @@ def test_a_teammates_run_of_the_same_name_is_not_stopped(jobs, cluster, monkeypa
     assert cluster.stopped == ["large-1"]
 
 
+def test_a_colleagues_job_is_stopped_by_its_name_and_the_owner_is_named(jobs, cluster):
+    assert "small-1 is a job of second" in jobs("stop", "small").err
+    assert cluster.stopped == ["small-1"]
+
+
+def test_after_a_restart_of_the_head_the_message_names_the_way_on(jobs, cluster):
+    cluster.jobs.clear()
+    assert "The same `quorum submit` with resume=auto" in jobs("resume", "large", code=1).err
+
+
 def test_a_wrong_name_stops_nothing(jobs, cluster):
     assert "did you mean small?" in jobs("stop", "large", "smal", code=1).err
     assert cluster.stopped == []

@@ -156,6 +156,12 @@ def test_the_list_shows_places_and_a_waiting_job_says_that_first(served, run, mo
     assert run("list").out.splitlines()[2].split()[:6] == ["next", "first", "waiting", "#1", "2", "CPUs"]
 
 
+@pytest.mark.parametrize("name", ["", "..", "mine-1/log", "min"])
+def test_a_name_that_no_job_has_is_called_that(served, run, name):
+    served.submit("mine")
+    assert f"a job or run {name} does not exist" in run("status", name, code=1).err
+
+
 def test_a_colleagues_job_is_stopped_only_with_the_flag_and_its_owner_sees_who_it_was(served, run, monkeypatch):
     served.submit("huge")
     served.run("huge-1")
