@@ -16,11 +16,10 @@ from benchmarks.questions import load_jsonl
 from conf.buckets import key_of
 from conf.errors import ConfigError
 from conf.paths import absolute, change_paths, path_lists, path_settings, split_checkpoint
-from conf.schema.benchmark import DialogBenchmark, JsonlBenchmark
+from conf.schema.benchmark import BenchmarkConfig, DialogBenchmark, JsonlBenchmark
 from conf.schema.question_sets import DialogLines
 from conf.schema.root import TrainConfig
 from conf.terminal import say
-from operate.jobs.settings import JobConfig
 from records.bucket.folders import INPUTS, upload_folder
 from records.model_folder import policy_of, whole_model
 from rewards.answers.wtq import WtqAnswer
@@ -30,6 +29,10 @@ from rewards.sql.glossary import file_beside
 from rewards.sql.scripts.rows import is_row_script
 from rewards.sql.table_sets import list_database_files
 from rollout.tasks import load_tasks
+
+JobConfig = TrainConfig | BenchmarkConfig
+Paths = dict[str, str | tuple[str, ...]]
+"""Settings with their new values."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -42,7 +45,7 @@ class InputFiles:
     files: dict[str, Path]
     """By their places."""
 
-    def write_settings(self, folder: str) -> dict[str, str | tuple[str, ...]]:
+    def write_settings(self, folder: str) -> Paths:
         """The settings that change, once the files are in `folder`."""
         sent = {name: f"{folder}/{place}" for name, place in self.paths.items()}
         lists = {}
@@ -87,7 +90,7 @@ def gather_inputs(
     )
 
 
-def send_inputs(config: TrainConfig, key: str) -> dict[str, str | tuple[str, ...]]:
+def send_inputs(config: TrainConfig, key: str) -> Paths:
     """Uploads what the settings name on this machine, below the bucket's folder `key`. Returns the settings with their
     new values. Raises QuorumError.
     """

@@ -10,9 +10,8 @@ from pathlib import Path
 from conf.errors import ConfigError
 from conf.paths import absolute, path_settings, split_checkpoint
 from conf.web.run_address import parse_run_address
-from operate.jobs.inputs import gather_inputs
+from operate.jobs.inputs import JobConfig, Paths, gather_inputs
 from operate.jobs.service_client import ServiceClient
-from operate.jobs.settings import JobConfig, Paths
 from records.project_paths import find_project
 
 _WRITTEN = ("run.dir", "run.index", "sft.cache", "output")

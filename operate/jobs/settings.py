@@ -3,6 +3,7 @@
 from collections.abc import Sequence
 from dataclasses import dataclass
 from pathlib import Path
+from typing import TYPE_CHECKING
 
 from pydantic import BaseModel
 
@@ -27,9 +28,8 @@ from operate.jobs.functions import find_functions, write_setting
 from operate.jobs.service_client import find_service
 from records.model_folder import read_choice
 
-JobConfig = TrainConfig | BenchmarkConfig
-Paths = dict[str, str | tuple[str, ...]]
-"""Settings with their new values."""
+if TYPE_CHECKING:
+    from operate.jobs.inputs import JobConfig, Paths
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -37,7 +37,7 @@ class Kind:
     """A command that can be submitted as a job."""
 
     module: str
-    schema: type[JobConfig]
+    schema: type["JobConfig"]
     primary: str
 
 
@@ -147,7 +147,7 @@ def prepare(kind: Kind, overrides: Sequence[str], base: Path | None, address: st
     )
 
 
-def _place_without_service(config: JobConfig, base: Path | None) -> Paths:
+def _place_without_service(config: "JobConfig", base: Path | None) -> "Paths":
     for name, value in path_settings(config).items():
         if value.startswith(("http://", "https://")):
             raise ConfigError(f"{name}={value}: only a job of the trainer service can read a run by its address")
@@ -202,7 +202,7 @@ def _cpus(config: BaseModel) -> int:
     return config.workers * (1 if config.cluster.accelerator == "gpu" else config.engine.threads)
 
 
-def _write_paths(paths: Paths) -> list[str]:
+def _write_paths(paths: "Paths") -> list[str]:
     return [f"++{name}={_written(path)}" for name, path in paths.items()]
 
 
