@@ -17,6 +17,7 @@ from records.files import RecordsDamaged, write_atomically
 from records.run_folder import CHECKPOINTS, CONFIG
 from records.run_settings import RunSettings, read_settings
 from rollout.prompt.template_files import write_trained_templates
+from selection.carried import RULES_VERSION
 from selection.carried import Carried as Carried
 from selection.weighing import CANDIDATES, SIGNALS, start_weights
 
@@ -70,13 +71,16 @@ def carried_by_training(config: TrainConfig) -> Carried:
     carried = carried_by_run(RunSettings(file=Path(CONFIG), values=config.model_dump(mode="json")))
     if carried.weights is None:
         return carried
-    weights = dict(start_weights(lookup_leads=False))
-    return carried.model_copy(update={"weights": weights, "checks_data": not _continues_earlier_rules(config)})
+    rules: dict[str, object] = {"checks_data": True, "rules_version": RULES_VERSION}
+    continued = _read_continued(config)
+    if continued is not None and continued.weights is not None:
+        rules = {"checks_data": continued.checks_data, "rules_version": continued.rules_version}
+    return carried.model_copy(update={"weights": dict(start_weights(lookup_leads=False)), **rules})
 
 
-def _continues_earlier_rules(config: TrainConfig) -> bool:
-    """A project from before release 0.8.0 keeps its rules when its run is resumed, and in a round of `quorum improve`,
-    which starts from a run beside its own.
+def _read_continued(config: TrainConfig) -> Carried | None:
+    """What the project has carried so far; None for a new one. A project keeps its rules when its run is resumed, and
+    in a round of `quorum improve`, which starts from a run beside its own.
     """
     runs = Path(config.run.dir)
     files = sorted((runs / config.run.name / CHECKPOINTS).glob(f"step-*/{POLICY}/{CARRIED}"), reverse=True)
@@ -86,8 +90,8 @@ def _continues_earlier_rules(config: TrainConfig) -> bool:
             files.append(find_checkpoint(start) / POLICY / CARRIED)
     for file in files:
         with suppress(RecordsDamaged):  # a resume reports a damaged checkpoint, and goes on from an earlier one
-            return _read_file(file).has_earlier_rules
-    return False
+            return _read_file(file)
+    return None
 
 
 def find_run(place: Path) -> Path | None:

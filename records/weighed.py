@@ -29,6 +29,7 @@ def list_rated(weighed: Weighed) -> list[Rated]:
         )
         for answerable, verdicts in ((True, weighed.verdicts), (False, weighed.unanswerable))
         for verdict in verdicts
+        if verdict.confidence is not None
     ]
 
 

@@ -37,6 +37,8 @@ class Entry:
     """For a query of the look-up: its estimate of being right."""
     likeness: float = 0.0
     """For a query of the look-up: of the question to the known one, from 0 to 1."""
+    only_supports: bool = False
+    """For a query of the look-up: it adds to a result of another query, and answers only if no other runs."""
     amends: int | None = None
     """The place of the entry that a rule has made it from. It has that one's source."""
     amendment: Amendment | None = None

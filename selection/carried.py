@@ -2,7 +2,14 @@
 
 from typing import Annotated, Any, Literal
 
-from pydantic import BeforeValidator, FiniteFloat, NonNegativeInt, SerializerFunctionWrapHandler, model_serializer
+from pydantic import (
+    BeforeValidator,
+    Field,
+    FiniteFloat,
+    NonNegativeInt,
+    SerializerFunctionWrapHandler,
+    model_serializer,
+)
 
 from conf.schema.base import Section
 from conf.schema.data import Denotation, Observations
@@ -11,6 +18,9 @@ from conf.schema.reward import BudgetConfig, FormatReward
 from conf.schema.rollout import PromptConfig, SamplingConfig, fill_saved_prompt
 from conf.schema.stages import EvaluationConfig
 from selection.confidence.chance import Confidence
+
+RULES_VERSION = 2
+"""Of a new project. 1 is that of release 0.8.0 and earlier ones, which take synthetic questions for the user's."""
 
 
 class Carried(Section):
@@ -46,6 +56,8 @@ class Carried(Section):
     """For a model with a look-up: how its answers are rated."""
     checks_data: bool = False
     """For a model with a look-up: its weights were fitted with the checks of what the columns hold, which then run."""
+    rules_version: Annotated[int, Field(ge=1, le=RULES_VERSION)] = 1
+    """For a model with a look-up: the rules of answering with which it was fitted, and which it keeps."""
     tables: tuple[str, ...] = ()
     """For a model with a look-up and no prompt.database: the tables of the database that the look-up is about."""
 
@@ -60,6 +72,11 @@ class Carried(Section):
         return self.weights is not None and not self.checks_data
 
     @property
+    def trusts_synthetic(self) -> bool:
+        """Whether synthetic questions count as evidence of what users ask."""
+        return self.rules_version == 1
+
+    @property
     def takes_likeliest(self) -> bool:
         """Whether the likeliest replies may stand in for samples. With thoughts they would differ in their wording, and
         hardly in their queries.
@@ -71,4 +88,6 @@ class Carried(Section):
         """Earlier releases then still read the file of a model without a look-up."""
         unused: tuple[str, ...] = ("weights", "lookup_leads", "confidence") if self.weights is None else ()
         unused += tuple(name for name in ("tables", "checks_data") if not getattr(self, name))
+        if self.rules_version == 1:
+            unused += ("rules_version",)
         return {name: value for name, value in dump(self).items() if name not in unused}

@@ -16,6 +16,7 @@ from selection.change_requests import asks_for_change
 from selection.confidence.chance import SIGNS, estimate_chance
 from selection.confidence.declined import Declined
 from selection.everyday import fits_any_database, list_implied_stems
+from selection.evidence import FEW_KNOWN
 from selection.lookup import Lookup
 from selection.lookup.vocabulary import LEAST_LETTERS, STEM
 from selection.meaning.common_words import OPERATIONS
@@ -31,8 +32,6 @@ LIKELY, STRANGE = 0.5, 1 / 3
 """Below this chance, a guess is hopeless if this share of the question's words is unknown."""
 FOREIGN, LEAST_FOREIGN = 0.5, 2
 """With this share and number of unknown words it is hopeless at any chance: held-out questions seldom have so many."""
-FEW_KNOWN = 50
-"""With fewer known questions, one unknown word is no sign."""
 
 _SMALL_TALK = frozenset(
     text_key(

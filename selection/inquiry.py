@@ -14,11 +14,13 @@ from selection.ballots import Outcomes
 from selection.carried import Carried
 from selection.confidence.doubts import Doubts, find_doubts, find_missed
 from selection.confidence.stored import describe_ranges, find_lost_column
+from selection.evidence import choose_evidence, has_little_evidence
 from selection.lookup import LOOKUP, NO_LOOKUP, Lookup
 from selection.meaning.data_checks.terms import MONEY, list_terms
 from selection.meaning.outline import Outline
 from selection.meaning.review import Review, learn_usage
 from selection.named_values import NamedValues
+from selection.wording import Mention, text_key
 
 
 class Inquiry:
@@ -33,6 +35,7 @@ class Inquiry:
         self.outcomes = Outcomes()
         self._carried, self._lookup, self._values = carried, lookup, values
         self._learned = read_learned(carried.prompt.database) if carried.prompt.database else None
+        self.evidence = choose_evidence(lookup or NO_LOOKUP, carried)
 
     @cached_property
     def review(self) -> Review | None:
@@ -40,8 +43,14 @@ class Inquiry:
         if self.task.earlier:
             return None
         if self._lookup is not None and self._lookup.known:
-            checks_data, earlier_rules = self._carried.checks_data, self._carried.has_earlier_rules
-            return Review(self.task, self._lookup, self.probe, checks_data=checks_data, earlier_rules=earlier_rules)
+            return Review(
+                self.task,
+                self.evidence,
+                self.probe,
+                [value for value in self._lookup.find_values(self.task) if value not in self._guesses],
+                checks_data=self._carried.checks_data,
+                earlier_rules=self._carried.has_earlier_rules,
+            )
         if self._values is None or self._carried.weights is not None:
             return None
         names = learn_usage(NO_LOOKUP, self.task).names
@@ -86,7 +95,11 @@ class Inquiry:
 
     def find_doubts(self, sql: str) -> Doubts:
         """What speaks against a query as the answer."""
-        return find_doubts(self.task, self._lookup or NO_LOOKUP, self._probe_for(sql), self.review)
+        doubts = find_doubts(self.task, self.evidence, self._probe_for(sql), self.review)
+        doubts = replace(doubts, respelt=doubts.respelt + self._list_used_guesses(sql))
+        if has_little_evidence(self._lookup or NO_LOOKUP, self._carried):
+            return replace(doubts, unknown=(), surprise=0.0, departures=())
+        return doubts
 
     def find_missed(self, sql: str) -> list[str]:
         """The values of a question that stands alone, and that the query lacks. It runs no query."""
@@ -104,6 +117,21 @@ class Inquiry:
     @cached_property
     def _schema(self) -> DatabaseSchema:
         return self.probe.dialect.schema(self.probe.query.database)
+
+    @cached_property
+    def _guesses(self) -> list[Mention]:
+        """Words that pass for misspelt texts because synthetic questions lack them. No check insists on them."""
+        if self._lookup is None or self._lookup is self.evidence:
+            return []
+        own = self.evidence.find_values(self.task)
+        return [value for value in self._lookup.find_values(self.task) if value.is_respelt and value not in own]
+
+    def _list_used_guesses(self, sql: str) -> tuple[tuple[str, str], ...]:
+        """Each with its stored text. The user is told of a spelling that the query has taken."""
+        if self.review is None or not self._guesses:
+            return ()
+        texts = {text_key(literal.text) for literal in Outline(sql, self.review.names).literals}
+        return tuple((guess.written, min(guess.stored.values())) for guess in self._guesses if guess.value in texts)
 
     def _probe_for(self, sql: str) -> Probe:
         return replace(self.probe, query=replace(self.probe.query, sql=sql))

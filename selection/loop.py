@@ -30,6 +30,7 @@ from selection.confidence.doubts import Doubts
 from selection.confidence.rating import DECLINED, REJECTED, rate_answer, rate_verified
 from selection.confidence.trust import Trust
 from selection.declining import decline, find_objection
+from selection.evidence import choose_evidence, has_little_evidence, only_supports
 from selection.first_rows import find_oversized, keep_warning, run_first_rows
 from selection.inquiry import Inquiry
 from selection.late_values import SAMPLING_LINKERS, describe_partial_search
@@ -129,7 +130,7 @@ class Answerer:
         if isinstance(choice.answer, VotedAnswer) and choice.answer.truncated:
             answer = keep_warning(answer, choice.answer)
         if self.carried.prompt.linking in SAMPLING_LINKERS and gathered.count:
-            lookup, probe = self.lookup or NO_LOOKUP, gathered.inquiry.probe
+            lookup, probe = gathered.inquiry.evidence, gathered.inquiry.probe
             answer = _add_notes(answer, describe_partial_search(gathered.task, answer, lookup, probe))
         return answer
 
@@ -238,8 +239,11 @@ class Answerer:
         if answer.trust.declined or answer.trust.accepted or isinstance(answer, ReplyWithoutQuery):
             return answer
         lookup = NO_LOOKUP if self.knows_only_names else self.lookup
+        evidence = choose_evidence(lookup, self.carried) if lookup else None
         knows_business = self.carried.prompt.linking == "typed"  # the prompt of that starting model
-        objection = find_objection(task, answer, lookup, knows_business=knows_business)
+        objection = find_objection(task, answer, evidence, knows_business=knows_business)
+        if objection and lookup and has_little_evidence(lookup, self.carried):
+            objection = find_objection(task, answer, NO_LOOKUP, knows_business=knows_business)
         return decline(answer, objection) if objection else answer
 
     def obey(self, task: SqlTask, answer: VotedAnswer | NoAnswer) -> VotedAnswer | NoAnswer:
@@ -284,7 +288,8 @@ class Answerer:
         ]
 
     def _count_for(self, inquiry: Inquiry, proposals: Sequence[Proposal], n: int | None = None) -> int:
-        """A proposal that conflicts with the question does not spare the model its replies."""
+        """A proposal that only supports, or conflicts with the question, does not spare the model its replies."""
+        proposals = [proposal for proposal in proposals if not only_supports(proposal, self.carried)]
         if proposals and (review := inquiry.review):
             proposals = [proposal for proposal in proposals[:1] if not review.find_conflicts(proposal.sql)]
         return self.count_replies(proposals, n)

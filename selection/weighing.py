@@ -139,17 +139,18 @@ def list_options(
     groups: dict[str | None, list[Ballot]] = {}
     conflicts = {one.candidate.sql: count_conflicts(one.plain_sql) + bool(one.doubt) for one in ran}
 
-    def rank(ballot: Ballot) -> tuple[int, bool, float, str]:
+    def rank(ballot: Ballot) -> tuple[bool, int, bool, float, str]:
         sql = ballot.candidate.sql
-        return conflicts[sql], ballot.is_amended, -chances[ballot.candidate.index], sql
+        return ballot.entry.only_supports, conflicts[sql], ballot.is_amended, -chances[ballot.candidate.index], sql
 
     for one in sorted(ran, key=rank):
         groups.setdefault(one.candidate.digest, []).append(one)
-    groups = {
-        digest: group
-        for digest, group in groups.items()
-        if lookup_leads or any(one.entry.known is None or one.entry.probability >= LEAST_LOOKUP for one in group)
-    }
+    likely = [one for one in ran if lookup_leads or one.entry.known is None or one.entry.probability >= LEAST_LOOKUP]
+    answering = [one for one in likely if not one.entry.only_supports]
+    if not any(one.execution.rows for one in answering):
+        answering = likely
+    digests = {one.candidate.digest for one in answering}
+    groups = {digest: group for digest, group in groups.items() if digest in digests}
     said = split_words(f"{task.question} {task.evidence}")
     parts = [_read_parts(group[0].plain_sql, task) for group in groups.values()]
     named_values = {word for values, _ in parts for value in values if _stands_in(value, said) for word in value}

@@ -120,6 +120,11 @@ class Mention:
         return range(self.start, self.end)
 
     @property
+    def is_respelt(self) -> bool:
+        """Whether it takes the typed words for a stored text that is spelt otherwise."""
+        return self.kind == "text" and text_key(self.written) != self.value
+
+    @property
     def is_impossible(self) -> bool:
         """Whether it is a date that no calendar has, such as 30 February."""
         if self.kind not in ("day", "moment"):

@@ -109,7 +109,8 @@ def _fill(project: Project, file: Path | None, columns: Mapping[str, str], progr
     yield from describe_needs(config, own, elsewhere=elsewhere)
     yield describe_precision(len(heldout))
     if config.evaluation.lookup:
-        yield describe_sureness(len(train), len(heldout), config.evaluation.sure)
+        own_train, own_heldout = (sum(not one.task.made for one in part) for part in (train, heldout))
+        yield describe_sureness(own_train, own_heldout, config.evaluation.sure)
     yield from ("", *describe_next(project, found, len(train) + len(made), heldout[0].task.question))
 
 

@@ -122,7 +122,7 @@ def find_doubts(task: SqlTask, lookup: Lookup, probe: Probe, review: Review | No
     if review is None and lookup.known and not task.earlier:
         review = Review(task, lookup, probe)
     conflicts = review.find_conflicts(probe.query.sql) if review else ()
-    misspelt = [value for value in values if value.kind == "text" and text_key(value.written) != value.value]
+    misspelt = [value for value in values if value.is_respelt]
     unknown = vocabulary.find_unknown(task.question, task.evidence, explained)
     departures = review.find_departures(probe.query.sql) if review else ()
     source = None if task.earlier else lookup.find_guess(task, probe.query.sql)

@@ -108,7 +108,7 @@ def rate_answers(
     if plan.folded is not None:
         confidence = let_lookup_vouch(confidence, plan.folded, unverified)
 
-    shapes = {query_shape(known.sql, answered[0].task.dialect) for known in lookup.known}
+    shapes = {query_shape(known.sql, answered[0].task.dialect) for known in lookup.known} if answered else set()
     answerable: list[HeldoutAnswer] = []
     unanswerable: list[HeldoutAnswer] = []
     made: list[HeldoutAnswer] = []
@@ -129,6 +129,21 @@ def rate_answers(
         verdicts=tuple(answerable),
         unanswerable=tuple(unanswerable),
         contrasts=tuple(made),
+    )
+
+
+def add_synthetic(weighed: Weighed, synthetic: Sequence[Answered], lookup: Lookup) -> Weighed:
+    """Scores held-out questions that have had no say in the fit. They get no confidence, which is not meant for them.
+
+    If the fit has asked no answerable question of the user's, nothing has measured a confidence, and none is carried.
+    """
+    if not synthetic:
+        return weighed
+    shapes = {query_shape(known.sql, synthetic[0].task.dialect) for known in lookup.known}
+    scored = [_score_choice(question, question.both.is_right(weighed.weights), shapes) for question in synthetic]
+    is_measured = bool(weighed.verdicts) or (weighed.folded is not None and weighed.folded.asked > 0)
+    return replace(
+        weighed, verdicts=(*weighed.verdicts, *scored), confidence=weighed.confidence if is_measured else None
     )
 
 
@@ -173,15 +188,22 @@ def _chance_of_at_most(right: int, count: int, share: float) -> float:
 def _score_answer(
     question: Answered, outcome: Outcome, confidence: Confidence, shapes: Container[str]
 ) -> HeldoutAnswer:
+    answer = _score_choice(question, outcome.right, shapes)
+    if answer.certainty == "verified":
+        return answer
+    is_sure = confidence.is_sure(outcome.chance, outcome.signs)
+    return replace(answer, confidence=outcome.chance, certainty="sure" if is_sure else "unsure")
+
+
+def _score_choice(question: Answered, is_right: bool, shapes: Container[str]) -> HeldoutAnswer:
+    """`is_right` judges the chosen option, which answers unless the question is verified."""
     task = question.task
     answer = HeldoutAnswer(
         task_id=task.id,
-        both=outcome.right,
+        both=is_right,
         model=question.model.is_right(start_weights(lookup_leads=False)),
         lookup=question.lookup,
         known_shape=query_shape(task.gold_sqls[0], task.dialect) in shapes if task.has_gold else None,
-        confidence=outcome.chance,
-        certainty="sure" if confidence.is_sure(outcome.chance, outcome.signs) else "unsure",
     )
     if question.verified is None:
         return answer

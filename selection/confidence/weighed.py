@@ -23,7 +23,7 @@ class HeldoutAnswer:
     known_shape: bool | None
     """Whether its gold query occurs in training once values are masked; None without a gold query."""
     confidence: float | None = None
-    """That of the answer, by weights that were fitted without this question."""
+    """That of the answer, by weights that were fitted without this question. None if it had no say in the fit."""
     certainty: Certainty = "unsure"
 
 
@@ -74,8 +74,9 @@ class Weighed:
         return fitted | {"confidence": self.confidence}
 
     @property
-    def _all(self) -> tuple[HeldoutAnswer, ...]:
-        return self.verdicts + self.unanswerable
+    def _rated(self) -> tuple[HeldoutAnswer, ...]:
+        """Those that have a confidence, as synthetic questions have not."""
+        return tuple(verdict for verdict in self.verdicts + self.unanswerable if verdict.confidence is not None)
 
     @property
     def sureness(self) -> str:
@@ -85,10 +86,10 @@ class Weighed:
         further = self._of_folds + self._of_contrasts
         if not self.confidence.calls_sure:
             return f"{self.confidence.meaning.capitalize()}. {self._advise(self.confidence)}{further}"
-        given = [verdict.both for verdict in self._all if verdict.certainty != "unsure"]
+        given = [verdict.both for verdict in self._rated if verdict.certainty != "unsure"]
         return (
-            f"{len(given)} of {len(self._all)} validation answers are verified or sure, and {sum(given)} of these are "
-            f"right (evaluation.sure={self.confidence.target:g}).{further}"
+            f"{len(given)} of {len(self._rated)} validation answers are verified or sure, and {sum(given)} of these "
+            f"are right (evaluation.sure={self.confidence.target:g}).{further}"
         )
 
     @property
@@ -115,7 +116,7 @@ class Weighed:
     def _advise(self, confidence: Confidence) -> str:
         if not 0 < confidence.of < confidence.needed:
             return "A better model, or a lower evaluation.sure, would have some."
-        needed = math.ceil(confidence.needed * len(self._all) / confidence.of)
+        needed = math.ceil(confidence.needed * len(self._rated) / confidence.of)
         return f"At this rate, about {needed} validation questions are needed."
 
     @property

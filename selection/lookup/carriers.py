@@ -61,3 +61,5 @@ class Proposal:
     """It uses every value that the question names, and none as a guess or in a place that it does not fit."""
     features: Features | None = None
     """What its probability comes from; None for the query of the very same question."""
+    synthetic: bool = False
+    """It is adapted from a query that only made lines have. A variation shares its query with a line of the user's."""

@@ -64,6 +64,14 @@ class Lookup:
         self._by_words: dict[str, list[KnownQuestion]] = {}
         for pair in self.known:
             self._by_words.setdefault(fold_question(pair.question), []).append(pair)
+        self._without_made: Lookup | None = None
+        if any(pair.made for pair in self.known):
+            self._without_made = self.with_known([pair for pair in self.known if not pair.made])
+
+    @property
+    def without_made(self) -> "Lookup":
+        """The look-up of the questions that the user has asked; this one, if none is synthetic."""
+        return self._without_made or self
 
     def with_coefficients(self, coefficients: Features) -> "Lookup":
         """For a fit: a look-up that ranks by these, and shares all that this one learns."""

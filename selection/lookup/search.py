@@ -60,14 +60,16 @@ def find_proposals(learned: Learned, question: str, evidence: str, coefficients:
     best = search.run()
     probabilities = to_probabilities([scored.score for scored in best])
     for scored, probability in zip(best, probabilities, strict=True):
+        origin = learned.templates[scored.origin]
         yield Proposal(
             search.write_sql(scored),
             likeness=scored.likeness,
             probability=probability,
-            known=learned.templates[scored.origin].known,
+            known=origin.known,
             composed=scored.changes > 0,
             complete=scored.filling is not None and scored.filling.complete,
             features=scored.features,
+            synthetic=all(learned.templates[number].known.made for number in learned.by_query[origin.query.key]),
         )
 
 

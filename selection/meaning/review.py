@@ -73,9 +73,8 @@ class Review:
         checks_data: bool = False,
         earlier_rules: bool = False,
     ) -> None:
-        """`values` are those that the question names, if the look-up has no known questions to find them by. With
-        `checks_data`, a query is also checked against what the columns hold. `earlier_rules` adds the amendments of
-        earlier/.
+        """`values` are those that the question names; None: the look-up finds them. With `checks_data`, a query is
+        also checked against what the columns hold. `earlier_rules` adds the amendments of earlier/.
         """
         self._checks_data, self._earlier_rules = checks_data, earlier_rules
         self._task, self._lookup, self._probe = task, lookup, probe
@@ -92,7 +91,7 @@ class Review:
         """With its values as queries write them, such as 2000 for 2k, and with the meanings of its terms."""
         question = self._task.question
         for value in self.values:
-            if value.kind == "text" and text_key(value.written) != value.value:
+            if value.is_respelt:
                 question = question.replace(value.written, next(iter(value.stored.values())))
             elif value.kind == "number" and value.written[0].isdigit() and value.written[-1].isalpha():
                 question = question.replace(value.written, value.value)

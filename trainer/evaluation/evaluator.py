@@ -25,6 +25,7 @@ from rollout.prompt import PromptRenderer
 from rollout.tasks.check import check_prompts
 from rollout.tasks.records import evenly_spaced
 from selection.confidence.weighed import Folded
+from selection.evidence import is_evidence
 from selection.likeliest import temper
 from selection.lookup import Lookup, write_lookup
 from selection.lookup.ranking import FORMER_COEFFICIENTS, Features
@@ -130,7 +131,9 @@ class Evaluator:
         if self.renderer is None:
             return ()
         reward = evaluation_reward(self.config.reward, self.config.evaluation.instances)
-        tasks = make_fit_contrasts([prompt.task for prompt in self.prompts], lookup, executors, reward)
+        carried = carried_by_training(self.config)
+        origins = [prompt.task for prompt in self.prompts if is_evidence(prompt.task, carried)]
+        tasks = make_fit_contrasts(origins, lookup, executors, reward)
         return check_prompts(tasks, self.renderer.render)[0]
 
     async def expects_lessons(self, answering: Answering) -> bool:

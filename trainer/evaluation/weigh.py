@@ -21,8 +21,9 @@ from rollout.tasks.records import evenly_spaced
 from selection.answer import VotedAnswer
 from selection.ballots import list_model_ballots
 from selection.confidence.chance import list_signs
-from selection.confidence.fit import Answered, FitPlan, rate_answers
+from selection.confidence.fit import Answered, FitPlan, add_synthetic, rate_answers
 from selection.confidence.weighed import Folded, Weighed
+from selection.evidence import is_evidence, only_supports
 from selection.fitting import JudgedOptions
 from selection.lookup import Lookup
 from selection.loop import Answerer, Gathered
@@ -74,8 +75,11 @@ async def weigh(
     if losses:
         report("evaluation_unscored", "evaluation", f"{len(losses)} contrast questions are in no fit: {losses[-1]}")
     plan = FitPlan(candidates=candidates, lookup_leads=leads, target=config.evaluation.sure, folded=folded)
+    own = [question for question in answered if is_evidence(question.task, carried)]
+    synthetic = [question for question in answered if not is_evidence(question.task, carried)]
     fit = partial(rate_answers, plan=plan)
-    return await asyncio.to_thread(fit, step, answered, lookup, answerer.find_doubts, contrasts=contrasting)
+    weighed = await asyncio.to_thread(fit, step, own, lookup, answerer.find_doubts, contrasts=contrasting)
+    return add_synthetic(weighed, [question for question in synthetic if question.task.needs_query], lookup)
 
 
 async def _answer_all(
@@ -94,9 +98,12 @@ async def _answer_all(
 
 
 def _should_lookup_lead(answerer: Answerer, greedy_answers: Sequence[GreedyAnswer]) -> bool:
+    greedy_answers = [greedy for greedy in greedy_answers if is_evidence(greedy.task, answerer.carried)]
+    if not greedy_answers:
+        return False
     chances = []
     for greedy in greedy_answers:
-        proposals = answerer.propose(greedy.task)
+        proposals = [own for own in answerer.propose(greedy.task) if not only_supports(own, answerer.carried)]
         chances.append(proposals[0].probability if proposals else 0.0)
     return should_lead(chances, fmean(bool(greedy.right) for greedy in greedy_answers))
 

@@ -39,3 +39,4 @@ def test_a_project_of_0_8_does_not_get_the_earlier_rules():
     carried = read_carried(current_version(RELEASES / "68e23ceb" / "stored" / "mine").policy)
     assert carried.weights is not None
     assert not carried.has_earlier_rules
+    assert carried.trusts_synthetic

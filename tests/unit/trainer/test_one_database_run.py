@@ -36,10 +36,11 @@ from rewards.carriers import SqlTask
 from rewards.sql.schema import DatabaseUnreadable
 from rollout.tasks import TaskSet, load_tasks
 from selection.answer import NoAnswer
+from selection.confidence.chance import EXCHANGED
 from selection.lookup import LOOKUP, read_lookup
 from selection.lookup.ranking import FORMER_COEFFICIENTS
 from selection.replies import Sampled
-from selection.weighing import best_place
+from selection.weighing import best_place, start_weights
 from tests.support.databases.dogs import write_dogs
 from tests.support.runs.scripted_run import COUNT, Scripted, train  # noqa: F401 (a fixture)
 from trainer.ending import Ending
@@ -159,6 +160,31 @@ def test_a_look_up_that_is_far_better_than_the_model_answers_alone_where_it_can(
         alone = asker.ask(Question(text="How old is Duke?", database=Path("pack.sqlite")))
     assert (alone.execution.rows, alone.candidates, alone.trust.author) == (((16,),), 0, "lookup")
     assert answer(RUN, "Count them all.").candidates == 1
+
+
+def mark_as_synthetic(file, count):
+    lines = [json.loads(line) for line in Path(file).read_text().splitlines()]
+    marked = [line | {"source": "template: value"} for line in lines[:count]] + lines[count:]
+    Path(file).write_text("".join(json.dumps(line) + "\n" for line in marked))
+
+
+def test_synthetic_questions_are_scored_and_fit_nothing(run):
+    mark_as_synthetic("known", 3)
+    mark_as_synthetic("asked", 4)
+    run("pipeline.steps=1")
+    carried, weighed = open_model(str(RUN)).carried, read_weighed(RUN)[1]
+    assert (carried.weights, carried.confidence, carried.lookup_leads) == (start_weights(False), None, False)
+    assert (len(weighed.verdicts), weighed.right["lookup"], weighed.contrasts, list_rated(weighed)) == (4, 2, (), [])
+    assert answer(RUN, "Count them all.").trust.headline == "Unsure: this model has no measured confidence"
+
+
+def test_only_the_users_validation_questions_are_rated(run):
+    mark_as_synthetic("asked", 3)
+    run("pipeline.steps=1")
+    weighed = read_weighed(RUN)[1]
+    chances = {verdict.task_id: verdict.confidence for verdict in weighed.verdicts}
+    assert (chances["count"], chances["sum"] is None, chances["Bob"]) == (None, False, EXCHANGED)
+    assert (len(list_rated(weighed)), len(weighed.verdicts), weighed.right["both"]) == (3, 4, 3)
 
 
 def test_a_benchmark_gives_the_look_up_as_the_floor(run):

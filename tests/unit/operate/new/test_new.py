@@ -228,6 +228,7 @@ def test_without_questions_some_are_made(new):  # noqa: F811
     assert len(lines) > 20
     assert all(line["source"].startswith("template: ") and line["database"] == "../dogs.sqlite" for line in lines)
     assert "A score on synthetic questions says little about real ones" in said
+    assert "so none will be called sure" in said
     assert "With few or no questions of your own, training a project has not paid" in said
 
 

@@ -38,7 +38,7 @@ def test_too_few_questions_make_nothing_sure_and_the_run_says_how_many_it_takes(
     answers = [*falling(*[True] * 11), *falling(*[False] * 9, top=0.3)]
     found = set_threshold({}, answers, 0.9)
     assert (found.threshold, found.is_sure(1.0)) == (None, False)
-    verdict = HeldoutAnswer(task_id="a", both=True, model=True, lookup=True, known_shape=None)
+    verdict = HeldoutAnswer(task_id="a", both=True, model=True, lookup=True, known_shape=None, confidence=0.95)
     assert Weighed(step=0, weights={}, candidates=1, verdicts=(verdict,) * 20, confidence=found).sureness == (
         "Nothing is called sure: that takes 22 validation answers of high confidence, 90 % of them right, and the run "
         "had 11, of which 11 were right. At this rate, about 40 validation questions are needed."
