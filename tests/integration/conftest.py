@@ -3,7 +3,6 @@
 import base64
 import json
 import os
-import re
 import shutil
 import subprocess
 import sys
@@ -15,7 +14,6 @@ from typing import Any
 
 import pytest
 
-from conf.processes import ROOT
 from tests.support.databases.dogs import write_dogs
 
 _SWITCHES = (
@@ -226,8 +224,7 @@ assert quorum.train(config) == run
 @pytest.fixture(scope="session")
 def examples() -> str:
     """The programs of docs/python.md."""
-    page = (ROOT / "docs/python.md").read_text(encoding="utf-8")
-    return "".join(re.findall(r"^```python\n(.*?)^```", page, re.MULTILINE | re.DOTALL))
+    return read_programs("docs/python.md")
 
 
 @pytest.fixture(scope="session")

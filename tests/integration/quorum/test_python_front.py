@@ -8,13 +8,15 @@ import pytest
 import quorum
 from tests.support.databases.dogs import write_dogs
 from tests.support.models.tiny_qwen2 import tiny_qwen2
+from tests.support.paths import read_programs
 from trainer.sft.cache import stages
 
 pytestmark = pytest.mark.integration
 
 
 def test_the_examples_run_as_printed_beside_the_users_own_modules(runs, examples, script):
-    assert [name for name in quorum.__all__ if f"quorum.{name}" not in examples] == []
+    on_a_cluster = read_programs("docs/jobs.md")  # tests/integration/measure/test_service_on_hosts.py runs these
+    assert [name for name in quorum.__all__ if f"quorum.{name}" not in examples + on_a_cluster] == []
     assert script.returncode == 0, script.stdout[-2000:] + script.stderr[-4000:]
     lines = script.stdout.splitlines()
     assert lines[:2] == re.findall(r"^print\(.*\)  # (.*)", examples, re.MULTILINE)
