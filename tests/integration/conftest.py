@@ -15,6 +15,7 @@ from typing import Any
 import pytest
 
 from tests.support.databases.dogs import write_dogs
+from tests.support.paths import read_programs
 
 _SWITCHES = (
     "--headless",
