@@ -10,11 +10,12 @@ from conf.output import new_output, replace_text
 from conf.terminal import tell_errors
 from measure.service.crowd import measure_crowd
 from measure.service.order import measure_order
-from measure.service.restarts import measure_restarts
+from measure.service.restarts import measure_restarts, measure_restarts_in_grpo
 from measure.service.team import Team, open_team
 
 CHECKS: dict[str, Callable[[Team], dict[str, Any]]] = {
     "restarts": measure_restarts,
+    "restarts_in_grpo": measure_restarts_in_grpo,
     "order": measure_order,
     "crowd": measure_crowd,
 }

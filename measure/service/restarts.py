@@ -8,8 +8,9 @@ from conf.terminal import say
 from measure.chaos.ledgers import account, read_ledger
 from measure.chaos.trial import SMALL
 from measure.service.team import Team
+from records.checkpoint import finished_checkpoints, step_of
 from records.files import read_rows
-from records.run_folder import LEDGER, read_summary
+from records.run_folder import CHECKPOINTS, LEDGER, read_summary
 
 STEPS = 40
 JOB = (*SMALL, f"pipeline.steps={STEPS}", "sft.threads=1", "rollout.workers=1", "learner.threads=1")
@@ -18,21 +19,44 @@ UNDISTURBED = "undisturbed"
 
 
 def measure_restarts(team: Team, trials: int = 8) -> dict[str, Any]:
-    team.submit(*JOB, f"run.name={UNDISTURBED}")
-    job = team.await_end()[UNDISTURBED]
-    moments = random.Random(0)
-    # One moment in each equal part of a job's time, so that SFT, the start of the actors and GRPO are all hit.
-    part_s, rows = (job["ended_s"] - job["started_s"]) / trials, []
+    """Each trial has an SFT stage of its own, and a moment in another equal part of a job's time."""
+    part_s, moments, rows = _run_undisturbed(team) / trials, random.Random(0), []
     for trial in range(1, trials + 1):
-        rows.append(_kill_once(team, trial, part_s * moments.uniform(trial - 1, trial)))
-        say(str(rows[-1]))
+        runs = _submit_four(team, trial, f"sft.steps={40 + trial}")
+        rows.append(_kill_once(team, runs, part_s * moments.uniform(trial - 1, trial)))
     return {"trials": rows, "passed": sum(row["passed"] for row in rows)}
 
 
-def _kill_once(team: Team, trial: int, delay_s: float) -> dict[str, Any]:
+def measure_restarts_in_grpo(team: Team, trials: int = 4) -> dict[str, Any]:
+    """The tiny model's steps are a small part of a job's time, so here the moment follows a random checkpoint."""
+    _run_undisturbed(team)
+    moments, rows = random.Random(0), []
+    for trial in range(1, trials + 1):
+        runs = _submit_four(team, trial)
+        _await_checkpoint(team, runs[0], moments.randrange(1, STEPS - 10))
+        rows.append(_kill_once(team, runs, moments.random()))
+    return {"trials": rows, "passed": sum(row["passed"] for row in rows)}
+
+
+def _run_undisturbed(team: Team) -> float:
+    """Returns its seconds."""
+    team.submit(*JOB, f"run.name={UNDISTURBED}")
+    job = team.await_end()[UNDISTURBED]
+    return float(job["ended_s"] - job["started_s"])
+
+
+def _submit_four(team: Team, trial: int, *settings: str) -> list[str]:
     runs = [f"trial{trial}-{place}" for place in range(1, 5)]
-    # Each trial has an SFT stage of its own, so that a kill may come in that too.
-    team.submit("--multirun", *JOB, f"sft.steps={40 + trial}", f"run.name={','.join(runs)}")
+    team.submit("--multirun", *JOB, *settings, f"run.name={','.join(runs)}")
+    return runs
+
+
+def _await_checkpoint(team: Team, run: str, step: int) -> None:
+    folder = team.folder / "runs" / run / CHECKPOINTS
+    team.await_jobs(lambda jobs: any(step_of(saved) >= step for saved in finished_checkpoints(folder)))
+
+
+def _kill_once(team: Team, runs: list[str], delay_s: float) -> dict[str, Any]:
     team.await_jobs(lambda jobs: jobs[runs[0]]["started_s"] is not None)
     time.sleep(delay_s)
     before = team.list_jobs()
@@ -44,13 +68,15 @@ def _kill_once(team: Team, trial: int, delay_s: float) -> dict[str, Any]:
         "in_order": all(runs == sorted(runs, key=lambda run: jobs[run][key]) for key in ("started_s", "ended_s")),
         "whole_ledgers": all(_has_whole_ledger(team, run) for run in runs),
     }
-    return {
+    row = {
         "killed_after_s": round(delay_s, 1),
         "states_at_kill": [before[run]["state"] for run in runs],
         "progress_at_kill": [f"{before[run]['stage']} {before[run]['step']}" for run in runs if before[run]["step"]],
         **checks,
         "passed": all(checks.values()),
     }
+    say(str(row))
+    return row
 
 
 def _has_whole_ledger(team: Team, run: str) -> bool:
