@@ -194,7 +194,8 @@ def follow(client: Client, identity: str) -> int:
         sys.stdout.write(coloured(text))
         sys.stdout.flush()
     job = client.job(identity)
-    ended = f"job {identity} {job.status.lower()}{f': {job.message}' if job.message else ''}"
+    reason = job.message if isinstance(client, JobsClient) else ""  # the service has put its own into the log
+    ended = f"job {identity} {job.status.lower()}{f': {reason}' if reason else ''}"
     sys.stderr.write(f"{visible(ended, lines=True)}\n")
     return 0 if job.status == "SUCCEEDED" else 1
 

@@ -194,6 +194,11 @@ def name_job(run: str) -> str:
     return f"{make_plain(run)}-{datetime.now():%m%d-%H%M%S}-{secrets.token_hex(2)}"
 
 
+def write_command(python: str, module: str, *arguments: str) -> str:
+    """For the cluster's shell. It starts in the package's folder, and so runs the code that was sent."""
+    return shlex.join([python, "-m", module, *arguments])
+
+
 def describe_job(
     identity: str,
     *,
@@ -208,7 +213,7 @@ def describe_job(
     python, module, *arguments = command
     return RayJob(
         id=identity,
-        entrypoint=shlex.join([python, "-m", module, *arguments, *packed]),
+        entrypoint=write_command(python, module, *arguments, *packed),
         variables={CODE_VERSION: code, JOB_ID: identity, "RAY_JOB_STOP_WAIT_TIME_S": str(STOP_WAIT_S)},
         metadata={ARGUMENTS: json.dumps(command), FOLDER: folder, CODE: code, RUN: name, SUBMITTER: submitter},
     )

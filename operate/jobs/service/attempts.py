@@ -5,7 +5,6 @@ interruption, after which the job keeps its place and goes on from its checkpoin
 """
 
 import logging
-import shlex
 from collections.abc import Callable
 from pathlib import Path
 from typing import Protocol
@@ -16,7 +15,7 @@ from operate.jobs.client import SERVICE_JOB, JobInfo, JobUnknown, RayJob
 from operate.jobs.resuming import continued
 from operate.jobs.service.queue import JobQueue
 from operate.jobs.service.store import JobRecord
-from operate.jobs.submit import describe_job
+from operate.jobs.submit import describe_job, write_command
 from records import job_driver
 from rollout.turns import TURN_FOLDER
 
@@ -87,7 +86,7 @@ class Attempts:
         variables = {TURN_FOLDER: str(folder), SERVICE_ADDRESS: submission.service}
         if bucket_key(submission.results) is None and submission.kind != "other":  # a project has no address
             variables[RUN_ADDRESS] = str(RunAddress(service=submission.service, run=job.run_name))
-        driver = shlex.join([submission.python, "-m", job_driver.__name__, str(folder)])
+        driver = write_command(submission.python, job_driver.__name__, str(folder))
         attempt = RayJob(
             id=job.ray_id,
             entrypoint=f"{driver} {plain.entrypoint}",

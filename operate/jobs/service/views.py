@@ -1,6 +1,5 @@
 """Says how jobs stand, from their records and from what their drivers have last told the dispatcher."""
 
-import shlex
 from collections.abc import Sequence
 from dataclasses import asdict
 
@@ -8,6 +7,7 @@ from operate.jobs.service.dispatcher import Dispatcher
 from operate.jobs.service.messages import JobView, State
 from operate.jobs.service.order import Standing
 from operate.jobs.service.store import JobRecord
+from operate.jobs.submit import write_command
 from rollout.reservations import WAITING
 
 _ENDED: dict[str, State] = {"SUCCEEDED": "succeeded", "FAILED": "failed", "STOPPED": "stopped"}
@@ -62,7 +62,7 @@ class Views:
             stopped_by=job.stopped_by,
             results=submission.results,
             code=submission.code,
-            command=shlex.join([submission.python, "-m", submission.module, *submission.arguments]),
+            command=write_command(submission.python, submission.module, *submission.arguments),
             message=job.message,
         )
 

@@ -103,7 +103,7 @@ def tutorial(tmp_path_factory):
                 host.variables["RAY_worker_niceness"] = "0"  # at Ray's 15, other tests would starve the actors
                 assert host.start("sh", "-c", line).wait() == 0, host.log.read_text()
             client = network.add("client")
-            wait_for(lambda: client.run("sh", "-c", lines["list"]), head.start("sh", "-c", lines["serve"]))
+            wait_for(lambda: head.expect("the trainer service is at"), head.start("sh", "-c", lines["serve"]))
             runs = shared / "quorum" / "runs"
             yield SimpleNamespace(lines=lines, shared=shared, runs=runs, worker=worker, client=client)
     except NoNamespaces as error:
