@@ -46,10 +46,10 @@ def measure_crowd(team: Team) -> dict[str, Any]:
 
 
 def _measure_size(team: Team, waiting: int, finished: int) -> dict[str, float]:
-    step = team.list_jobs()["holder"]["step"]
     team.kill_head()
     _add_copies(team, waiting, finished)
     team.start_head()
+    step = team.await_jobs(lambda jobs: jobs["holder"]["state"] == "running")["holder"]["step"]
     team.await_jobs(lambda jobs: _has_settled(jobs, step))
     # Paused, the training leaves the cores to what is timed.
     actors = [process for process in team.list_processes() if "ray::" in "".join(process.cmdline()[:1])]
@@ -66,6 +66,7 @@ def _measure_size(team: Team, waiting: int, finished: int) -> dict[str, float]:
 
 
 def _has_settled(jobs: Jobs, step: int) -> bool:
+    """Whether all drivers have started, and the training's actors too."""
     asking = [job for job in jobs.values() if job["state"] == "waiting" and job["resources"]]
     return len(asking) == WAITING_DRIVERS and jobs["holder"]["step"] > step + 5
 
