@@ -6,17 +6,40 @@ would then have the ETag and the length of another file. Here all of it comes fr
 
 import os
 import re
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import BinaryIO
 
 from fastapi import HTTPException
 from fastapi.responses import StreamingResponse
+from starlette.types import Receive, Scope, Send
 
 from records.bucket.service_files import FILE_ID
 
 CHUNK_BYTES = 2**20
 _RANGE = re.compile(r"bytes=([0-9]{0,19})-([0-9]{0,19})")
+
+
+class ClosingResponse(StreamingResponse):
+    """Closes its files also if the client leaves, or they would keep a removed checkpoint on the disk."""
+
+    def __init__(
+        self,
+        pieces: Iterator[bytes],
+        close: Callable[[], None],
+        *,
+        status: int,
+        headers: dict[str, str],
+        media_type: str,
+    ) -> None:
+        super().__init__(pieces, status, headers, media_type)
+        self._close = close
+
+    async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
+        try:
+            await super().__call__(scope, receive, send)
+        finally:
+            self._close()
 
 
 def stream_file(path: Path, asked: str | None, if_range: str | None) -> StreamingResponse:
@@ -42,7 +65,8 @@ def stream_file(path: Path, asked: str | None, if_range: str | None) -> Streamin
     sent = range(size) if part is None else part
     headers["Content-Length"] = str(len(sent))
     code = 200 if part is None else 206
-    return StreamingResponse(_read(file, sent), code, headers, media_type="application/octet-stream")
+    pieces = _read(file, sent)
+    return ClosingResponse(pieces, file.close, status=code, headers=headers, media_type="application/octet-stream")
 
 
 def parse_range(asked: str, size: int) -> range | None:

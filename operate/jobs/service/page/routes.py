@@ -5,9 +5,9 @@ from typing import Annotated
 
 from fastapi import FastAPI, HTTPException, Path, Query
 from fastapi.responses import HTMLResponse, RedirectResponse, StreamingResponse
-from starlette.types import Receive, Scope, Send
 
 from conf.web.run_address import NAME
+from operate.jobs.service.file_stream import ClosingResponse
 from operate.jobs.service.messages import Message, Problem
 from operate.jobs.service.page.archive import PolicyArchive, plan_archive
 from operate.jobs.service.page.shell import FRAME_POLICY, PAGE_POLICY, render_frame, render_page
@@ -32,24 +32,15 @@ class Download(Message):
     bytes: int
 
 
-class ArchiveResponse(StreamingResponse):
-    """Closes the archive's files also if the browser leaves, or they would keep a removed checkpoint on the disk."""
-
-    def __init__(self, archive: PolicyArchive) -> None:
-        self._pieces = archive.stream()
-        # The first piece opens the files, while an error can still be told by the status.
-        first = next(self._pieces)
-        about = {
-            "Content-Length": str(archive.size),
-            "Content-Disposition": f'attachment; filename="{archive.name}.tar"',
-        }
-        super().__init__(chain([first], self._pieces), media_type=TAR, headers=HEADERS | about)
-
-    async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
-        try:
-            await super().__call__(scope, receive, send)
-        finally:
-            self._pieces.close()
+def _stream_archive(archive: PolicyArchive) -> StreamingResponse:
+    pieces = archive.stream()
+    # The first piece opens the files, while an error can still be told by the status.
+    first = next(pieces)
+    about = {
+        "Content-Length": str(archive.size),
+        "Content-Disposition": f'attachment; filename="{archive.name}.tar"',
+    }
+    return ClosingResponse(chain([first], pieces), pieces.close, status=200, headers=HEADERS | about, media_type=TAR)
 
 
 def add_page(app: FastAPI, find_run: FindRun) -> None:
@@ -105,4 +96,4 @@ def _add_downloads(app: FastAPI, find_run: FindRun) -> None:
         archive = tickets.redeem(ticket)
         if archive is None:
             raise HTTPException(403, "this link was used or has expired: begin the download again on the page")
-        return ArchiveResponse(archive)
+        return _stream_archive(archive)
