@@ -26,7 +26,10 @@ function confirmOrder(order, job) {
   confirmation.returnValue = "";
   confirmation.showModal();
   return new Promise((resolve) => {
-    confirmation.onclose = () => resolve(confirmation.returnValue === "yes");
+    confirmation.onclose = () => {
+      // The event of an earlier question may come only now, since a browser sends it with its next frame.
+      if (!confirmation.open) resolve(confirmation.returnValue === "yes");
+    };
   });
 }
 
