@@ -96,3 +96,4 @@ def test_a_job_that_waits_for_machines_leaves_its_sft_stage_to_one_that_fits(ser
     finally:
         monkeypatch.setattr("rollout.waiting.WaitLimit.check", give_up)
         assert isinstance(huge.exception(120), ResourcesMissing)
+        fitting.exception(120)  # without the service's loop, its thread would wait for ever
