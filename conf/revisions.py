@@ -1,7 +1,7 @@
 """The commits at which the presets' models are read from the Hugging Face hub, unless the user names a revision.
 
 The table goes by a model's name, and not by its preset, so that another model.path never inherits a foreign commit.
-A run of any other model keeps the commit with which it began (trainer/model_commit.py).
+A run of any other model keeps the commit with which it began (trainer/resuming/model_commit.py).
 """
 
 PINNED = {

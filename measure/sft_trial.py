@@ -33,10 +33,10 @@ from rollout.processor import training_environment
 from rollout.tasks import TaskSet
 from rollout.tasks.records import evenly_spaced
 from trainer.data import check_heldout, checked, plain_answers
-from trainer.inputs import load_inputs, located, with_selector
-from trainer.learned_database import with_database
 from trainer.sft.arms import teach_answer
 from trainer.sft.corpus import trace_of
+from trainer.start.inputs import load_inputs, located, with_selector
+from trainer.start.learned_database import with_database
 
 # Only the trial's own process imports torch: the command would spend as long on it again.
 if TYPE_CHECKING:

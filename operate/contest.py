@@ -49,8 +49,8 @@ from rewards.sql.query import Query
 from rollout.prompt.schema import SchemaReader
 from rollout.tasks.jsonl import read_split
 from rollout.tasks.records import evenly_spaced
-from trainer.inputs import load_inputs
 from trainer.planned_runs import PlannedRun, finished, train
+from trainer.start.inputs import load_inputs
 
 SHOWN_ROWS = 5
 WIDTH = 110

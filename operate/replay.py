@@ -29,7 +29,7 @@ from records.model_folder import model_folder
 from records.run_settings import RunSettings
 from records.trained_run import run_config
 from trainer.batch.sequences import SkippedUpdates, divide
-from trainer.skipped import SkippedBatch, read_batch
+from trainer.grpo.skipped_batches import SkippedBatch, read_batch
 
 OVERFLOWS = 88.0
 """From here on, in nats, the exponential is too large for a float32."""

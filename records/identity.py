@@ -30,7 +30,7 @@ MODEL_CONFIG = "the model's config.json"
 MODEL_WEIGHTS = "the model's weights"
 TRACES = "the traces to imitate"
 READERS = 3
-"""Raise it when the same question file gives other tasks than before (trainer/earlier_readers.py)."""
+"""Raise it when the same question file gives other tasks than before (trainer/resuming/earlier_readers.py)."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -13,8 +13,8 @@ from conf.paths import absolute
 from conf.schema.root import TrainConfig
 from conf.schema.stages import RunConfig
 from conf.verbs import LEFT_OUT
-from trainer.recipe_rate import find_recipe_rate
-from trainer.saved_settings import with_saved_settings
+from trainer.recording.recipe_rate import find_recipe_rate
+from trainer.resuming.saved_settings import with_saved_settings
 
 
 @dataclass(frozen=True, slots=True)
@@ -30,7 +30,7 @@ class TrainingCommand:
         config = absolute(line.load(TrainConfig, "train"), here)
         recipe_rate = find_recipe_rate(line, config.learner.learning_rate)
         if config.resume == "auto" and key_of(Path(config.run.dir)) is not None:
-            from trainer.bucket import fetch_run  # slow to import
+            from trainer.recording.bucket import fetch_run  # slow to import
 
             fetch_run(config)
         if config.resume == "auto":

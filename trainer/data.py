@@ -28,13 +28,13 @@ from rollout.tasks.check import Checked, describe_empty
 from rollout.tasks.empty_databases import drop_empty_databases
 from rollout.tasks.records import evenly_spaced
 from trainer.checks.allowed_responses import check_responses
-from trainer.deferred import DeferredPrompts, defer_checks
-from trainer.earlier_readers import TRAINING_FACTS, adapt_stream
 from trainer.evaluation.evaluate import evaluation_reward
+from trainer.prepared.deferred import DeferredPrompts, defer_checks
 from trainer.prepared.gold_checks import check_tasks
+from trainer.prepared.preparer import GoldTokens, QuestionPreparer
 from trainer.prepared.prompts import PromptMaker
 from trainer.prepared.sample import Sample
-from trainer.preparer import GoldTokens, QuestionPreparer
+from trainer.resuming.earlier_readers import TRAINING_FACTS, adapt_stream
 from trainer.sft.arms import taught
 from trainer.sft.episodes import add_episodes
 from trainer.sft.plain_answers import plain_answers as plain_answers

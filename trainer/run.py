@@ -1,14 +1,15 @@
 """One training run from a validated configuration, in the order in which it happens.
 
-1. The inputs are checked, so that whatever is wrong is found early (trainer/inputs.py). Nothing has started yet, and a
-   new run leaves no folder behind.
+1. The inputs are checked, so that whatever is wrong is found early (trainer/start/inputs.py). Nothing has started
+   yet, and a new run leaves no folder behind.
 2. The run begins: its configuration is written to its folder, and a row to the run index. The data is checked.
-3. Ray starts, and the process that trains (trainer/launcher.py). Queries are searched, SFT makes the policy, and
+3. Ray starts, and the process that trains (trainer/start/launcher.py). Queries are searched, SFT makes the policy, and
    the prompts are rendered, of many questions only a sample (trainer/prepared). A continued run keeps the stage with
-   which it began (trainer/tuning.py). On a cluster, the run waits in the queue before the first stage that needs
-   resources (trainer/resources.py).
-4. The services start (trainer/services.py), and the training uses them (trainer/training.py). If the learner is lost,
-   both start again from the last checkpoint. A run that can evaluate without them may find that it needs none.
+   which it began (trainer/start/sft_stage.py). On a cluster, the run waits in the queue before the first
+   stage that needs resources (trainer/start/resources.py).
+4. The services start (trainer/workers/services.py), and the training uses them (trainer/grpo/training.py).
+   If the learner is lost, both start again from the last checkpoint.
+   A run that can evaluate without them may find that it needs none.
 5. However the run ends, its actors are stopped, summary.json and report.html are written, and the last checkpoint stays
    intact.
 
@@ -43,37 +44,45 @@ from records.sinks.prometheus_sink import PrometheusSink
 from records.sinks.wandb_sink import WandbSink, open_wandb
 from records.summary import Status
 from rollout.tasks import TaskSet
-from trainer.bucket import fetch_run, uploading
-from trainer.changes import extend_segments, report_changes
 from trainer.data import PreparedData, check_heldout, checked, rendered, restore
-from trainer.ending import complete_records, has_ended
 from trainer.evaluation.evaluate import evaluation_reward
 from trainer.evaluation.known_questions import build_lookup
-from trainer.guard import Recovery, last_checkpoint
-from trainer.inherited import find_inheritance, take_found_queries, with_inherited_sft
-from trainer.inputs import Inputs, check_inputs, load_inputs, located, with_fitting_prompt, with_selector, with_sft
-from trainer.launcher import Launcher
-from trainer.learned_database import with_database
-from trainer.left_out import omit_mended
-from trainer.out_of_memory import add_memory_advice
-from trainer.parent import SparedCheckpoints, hold_parent
+from trainer.grpo.learner_guard import Recovery, last_checkpoint
+from trainer.grpo.training import Training
+from trainer.pacing.ending import complete_records, has_ended
 from trainer.plan.cluster import with_cluster_devices
 from trainer.plan.machine import with_choices, with_planned_cache
+from trainer.plan.memory_advice import add_memory_advice
 from trainer.preemption import Preempted, Preemption, describe_resume
 from trainer.prepared.cache import use_cache
 from trainer.prepared.late import LateCheck
-from trainer.resources import RunResources
-from trainer.resume import Saved, saved
-from trainer.run_record import RunRecord, missing_folders, remove_if_refused
+from trainer.prepared.searchable import can_search
+from trainer.recording.bucket import fetch_run, uploading
+from trainer.recording.run_record import RunRecord, missing_folders, remove_if_refused
+from trainer.recording.step_metrics import MemoryWatch
+from trainer.resuming.changed_settings import extend_segments, report_changes
+from trainer.resuming.inherited import find_inheritance, take_found_queries, with_inherited_sft
+from trainer.resuming.left_out import omit_mended
+from trainer.resuming.saved_run import Saved, saved
 from trainer.search.stage import with_found_queries
-from trainer.searchable import can_search
 from trainer.sft.cache import left_out
 from trainer.sft.record import SftRecord
 from trainer.sft.task import fine_tuned, prepare_stage
-from trainer.step_metrics import MemoryWatch
+from trainer.start.inputs import (
+    Inputs,
+    check_inputs,
+    load_inputs,
+    located,
+    with_fitting_prompt,
+    with_selector,
+    with_sft,
+)
+from trainer.start.launcher import Launcher
+from trainer.start.learned_database import with_database
+from trainer.start.parent_checkpoint import SparedCheckpoints, hold_parent
+from trainer.start.resources import RunResources
+from trainer.start.sft_stage import IN_SFT, Tuning
 from trainer.timing import StageClock
-from trainer.training import Training
-from trainer.tuning import IN_SFT, Tuning
 
 logger = logging.getLogger(__name__)
 

@@ -31,7 +31,7 @@ from conf.schema.stages import (
 )
 
 SFT_SHARE = 2 / 3
-"""The most that an SFT stage takes of pipeline.minutes, unless pipeline.paced decides (trainer/pace.py)."""
+"""The most that an SFT stage takes of pipeline.minutes, unless pipeline.paced decides (trainer/pacing/pace.py)."""
 PUBLISHED_LOSES = (
     "the published reward pays a wrong query for running, and taught a small model less than execution alone "
     "(docs/finer.md). So use reward=binary for a small model. To keep all four components without paying for running, "

@@ -31,7 +31,7 @@ from records.checkpoint import MANIFEST
 from records.files import read_rows
 from records.run_folder import CHECKPOINTS, METRICS, read_summary
 from rollout.models.hub import downloaded
-from trainer.step_metrics import MemoryWatch
+from trainer.recording.step_metrics import MemoryWatch
 
 RUNS = f"s3://{BUCKET}/runs"
 JOB = (

@@ -27,8 +27,8 @@ from rollout.models.merged import plan_merge
 from rollout.models.tensors import copy_tensors, list_tensors
 from rollout.preflight import check_model_folder, list_weight_files
 from trainer.learner.spec import ADAPTERS, LEARNER
-from trainer.model_commit import find_begun_folder
 from trainer.model_folder import GENERATION, copy_model, copy_tokenizer
+from trainer.resuming.model_commit import find_begun_folder
 from trainer.sft.begun import stage_with
 
 INCLUDED = "base"

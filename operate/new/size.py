@@ -20,14 +20,14 @@ from rollout.shape import ModelShape, shape_of
 from rollout.tasks import TaskSet, load_tasks
 from rollout.tasks.records import evenly_spaced
 from selection.lookup.shape import query_shape
-from trainer.pace import count_other_seconds, leave_minutes
+from trainer.pacing.pace import count_other_seconds, leave_minutes
 from trainer.plan.choice import checked_plan
 from trainer.plan.layout import PlanImpossible
 from trainer.plan.machine import here
 from trainer.plan.minutes import Core, Tokens, estimate_minutes
 from trainer.plan.probe import probe_core
 from trainer.plan.tokens import count_tokens
-from trainer.searchable import can_search, list_open_tasks
+from trainer.prepared.searchable import can_search, list_open_tasks
 
 ENOUGH_IF_NEW, ENOUGH_IF_KNOWN = 0.2, 0.75
 """Share of SFT's steps from which the larger start is taken, if most held-out queries have a new shape, and otherwise

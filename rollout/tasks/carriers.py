@@ -102,7 +102,7 @@ class TaskSet:
     unanswerable: tuple[SqlTask, ...] = ()
     """Questions that the database cannot answer, where they only fit a confidence (evaluation.lookup)."""
     unchecked: tuple[SqlTask, ...] = ()
-    """Further training tasks, each of which a run checks when it draws it (trainer/deferred.py)."""
+    """Further training tasks, each of which a run checks when it draws it (trainer/prepared/deferred.py)."""
     listed: tuple[SqlTask, ...] = ()
     """If `train` is a sample of questions about shared databases: all training tasks, in the source's order."""
     unasked: tuple[SqlTask, ...] = ()

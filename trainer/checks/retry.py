@@ -2,7 +2,7 @@
 
 The folder retry/ of the damaged run gets the new run's settings, and hard links to the weights from which it starts.
 So the command needs none of the user's own settings files, and still works after the checkpoint has been pruned.
-trainer/inherited.py adds what the new run needs of the SFT stage, which it does not repeat.
+trainer/resuming/inherited.py adds what the new run needs of the SFT stage, which it does not repeat.
 """
 
 import shlex
@@ -23,10 +23,10 @@ from records.index.collect import checkpoints
 from records.parent import read_parent
 from records.project_paths import make_relative
 from records.run_folder import METRICS, read_config
-from trainer.inherited import OWN_SETTINGS, write_inheritance
 from trainer.model_folder import link_or_copy
-from trainer.recipe_rate import read_recipe_rate
-from trainer.result import find_program
+from trainer.recording.last_lines import find_program
+from trainer.recording.recipe_rate import read_recipe_rate
+from trainer.resuming.inherited import OWN_SETTINGS, write_inheritance
 
 RETRY = "retry"
 RATE_DIVISORS = {"float32": 10, "bfloat16": 3}

@@ -25,7 +25,7 @@ class FindLikeliest(Protocol):
 
 
 class Services(Protocol):
-    """What an evaluation uses of the services of a training (trainer/services.py).
+    """What an evaluation uses of the services of a training (trainer/workers/services.py).
 
     >>> episodes = Episodes(services.pool, services.multi_turn)  # doctest: +SKIP
     """

@@ -29,7 +29,6 @@ from selection.evidence import is_evidence
 from selection.likeliest import temper
 from selection.lookup import Lookup, write_lookup
 from selection.lookup.ranking import FORMER_COEFFICIENTS, Features
-from trainer.ending import LESSON_STEPS, TEACHING_SHARE
 from trainer.evaluation.answering import Answering, Services
 from trainer.evaluation.contrast_questions import make_fit_contrasts
 from trainer.evaluation.evaluate import GreedyAnswer, evaluate, evaluation_reward, record_answers
@@ -37,6 +36,7 @@ from trainer.evaluation.fold_fit import FoldAsker, Questions, fit_by_folds
 from trainer.evaluation.native_replies import open_natively
 from trainer.evaluation.rejected import read_rejected
 from trainer.evaluation.weigh import weigh
+from trainer.pacing.ending import LESSON_STEPS, TEACHING_SHARE
 
 
 @dataclass(kw_only=True)
@@ -137,8 +137,8 @@ class Evaluator:
         return check_prompts(tasks, self.renderer.render)[0]
 
     async def expects_lessons(self, answering: Answering) -> bool:
-        """Whether enough groups of GRPO's first steps could teach (trainer/ending.py). A group of equal right replies
-        cannot, and the probability of the greedy answer says how often there is one.
+        """Whether enough groups of GRPO's first steps could teach (trainer/pacing/ending.py). A group of equal
+        right replies cannot, and the probability of the greedy answer says how often there is one.
         """
         config, expected = self.config, 0.0
         prompts = evenly_spaced(self.training_prompts, LESSON_STEPS * config.pipeline.prompts_per_step)

@@ -1,4 +1,5 @@
-"""The Ray actor with one learner rank. Before it becomes one, it may host another stage that trains (trainer/kept.py).
+"""The Ray actor with one learner rank. Before it becomes one, it may host another stage that trains
+(trainer/workers/kept_processes.py).
 
 Environment variables must be set before torch and DeepSpeed are imported. So they are in the actor's runtime
 environment (`rank_options`), and this module imports neither at its top.

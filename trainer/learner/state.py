@@ -49,7 +49,7 @@ def save_state(
 ) -> None:
     """Collective. Rank 0 writes the policy. Every rank with an optimizer state of its own writes that.
 
-    `adapters_only` holds only if the adapters can be merged from the files alone. trainer/adapter_policy.py then
+    `adapters_only` holds only if the adapters can be merged from the files alone. trainer/grpo/adapter_policy.py then
     completes their folder, and reports the other case.
     """
     model = engine.module.language_model

@@ -27,6 +27,7 @@ from rollout.models.hub import find_cached
 from rollout.shape import PUBLISHED, ModelShape, shape_of
 from rollout.tasks import load_tasks
 from trainer.checks.model_check import check_policy
+from trainer.checks.published_rate import describe_float32_rate
 from trainer.command import with_written_fixed
 from trainer.plan.advice import applied, shown
 from trainer.plan.choice import checked_plan, choose
@@ -39,7 +40,6 @@ from trainer.plan.recipe import find_misfits
 from trainer.plan.scaling import scaled
 from trainer.plan.stages import without_skipped_sft
 from trainer.plan.text import MODELLED, chosen, cost, describe_disk, describe_slow_embedding, places, table, transport
-from trainer.published_rate import describe_float32_rate
 
 MACHINE = ("plan.gpu_memory_gib", "plan.node_memory_gib", "cluster.gpus_per_node", "cluster.nodes")
 

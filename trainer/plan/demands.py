@@ -249,7 +249,7 @@ def other_demands(config: TrainConfig) -> list[Demand]:
 
 
 def add_answering(others: list[Demand], config: TrainConfig, shape: ModelShape) -> list[Demand]:
-    """After SFT, the driver may evaluate with an engine of its own (`evaluates_natively` in trainer/pace.py)."""
+    """After SFT, the driver may evaluate with an engine of its own (`evaluates_natively` in trainer/pacing/pace.py)."""
     if not config.evaluation.lookup or config.cluster.accelerator != "cpu" or config.cluster.address is not None:
         return others
     driver, *actors = others

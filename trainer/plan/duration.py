@@ -13,7 +13,7 @@ from rollout.tasks.practice import load_practice
 from trainer.plan.minutes import estimate_minutes
 from trainer.plan.probe import probe_core
 from trainer.plan.tokens import count_tokens
-from trainer.searchable import can_search
+from trainer.prepared.searchable import can_search
 
 
 def describe_duration(config: TrainConfig, shape: ModelShape, policy: Path | None, tasks: TaskSet | None = None) -> str:

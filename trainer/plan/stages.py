@@ -2,7 +2,7 @@
 
 from conf.schema.root import TrainConfig
 from rollout.tasks import TaskSet
-from trainer.searchable import can_search
+from trainer.prepared.searchable import can_search
 
 
 def without_skipped_sft(config: TrainConfig, tasks: TaskSet | None) -> TrainConfig:

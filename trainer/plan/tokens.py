@@ -13,8 +13,8 @@ from rollout.tasks import Stream, TaskSet, build_stream, mix_weights
 from rollout.tasks.by_database import ByDatabaseStream
 from rollout.tasks.check import check_prompts
 from rollout.tasks.records import evenly_spaced
-from trainer.deferred import choose_prepared
 from trainer.plan.minutes import Tokens
+from trainer.prepared.deferred import choose_prepared
 from trainer.sft.order import portion_size, step_count
 from trainer.sft.share import divide_questions
 

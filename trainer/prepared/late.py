@@ -1,7 +1,7 @@
 """Checks the gold queries that the start of a run has not, so that the run lists every question that it cannot use.
 
 The queries run in a process that gets only the time which the training leaves. Nothing waits for it: a question that
-is drawn earlier is checked then (trainer/deferred.py).
+is drawn earlier is checked then (trainer/prepared/deferred.py).
 """
 
 import logging

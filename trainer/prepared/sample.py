@@ -57,7 +57,7 @@ class Sample:
 
 def choose_sample(config: TrainConfig, tasks: TaskSet, policy: Path | None = None) -> Sample | None:
     """For a new run. None if it has few questions, or needs all of them at once: for a tokenizer, a look-up, the turns
-    of conversations or the floors of agents. Rows with their own scripts have their own rule (trainer/deferred.py).
+    of conversations or the floors of agents. Rows with their own scripts have their own rule (deferred.py).
     `policy` is the model's folder, if that is not its path.
     """
     is_plain = config.environment.type == "none" and not isinstance(config.data, Taught)

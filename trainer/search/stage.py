@@ -23,6 +23,8 @@ from rewards.sql.executor import ExecutorPool
 from rollout.short.learned import seen_joins
 from rollout.tasks.carriers import TaskSet
 from trainer.evaluation.known_questions import known_questions
+from trainer.prepared.searchable import FOUND_QUERIES, list_open_tasks
+from trainer.prepared.searchable import can_search as can_search
 from trainer.search.cache import locate_search
 from trainer.search.databases import Databases
 from trainer.search.find import Searcher
@@ -31,8 +33,6 @@ from trainer.search.known import TOGETHER, LookupSearcher
 from trainer.search.labels import Labels
 from trainer.search.templates.write import write_questions
 from trainer.search.turns import Worker, take_turns
-from trainer.searchable import FOUND_QUERIES, list_open_tasks
-from trainer.searchable import can_search as can_search
 
 logger = logging.getLogger(__name__)
 

@@ -15,9 +15,9 @@ from rollout.tasks import TaskSet
 from rollout.weights.handle import Incarnation
 from rollout.weights.transport import sends_adapters
 from trainer.learner.allocator import set_up_allocator
-from trainer.services import can_expand_segments, weight_sender
 from trainer.sft.progress import MemoryChannel
 from trainer.weights.sender import WeightSender
+from trainer.workers.services import can_expand_segments, weight_sender
 
 if TYPE_CHECKING:
     from transformers import PreTrainedModel

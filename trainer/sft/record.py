@@ -18,10 +18,10 @@ from records.metrics import Sinks, StepMetrics
 from records.run_folder import SFT_METRICS
 from selection.lookup import Lookup, write_lookup
 from trainer.model_folder import link_or_copy
+from trainer.recording.step_metrics import MemoryWatch
 from trainer.sft.cache import HISTORY, has_history, history_of
 from trainer.sft.progress import SftProgress, choose_step, replay_history
 from trainer.sft.task import show
-from trainer.step_metrics import MemoryWatch
 
 logger = logging.getLogger(__name__)
 

@@ -1,5 +1,5 @@
 """Runs the SFT stage in an actor, watches it, and measures its policy now and then. The actor and the engines may go on
-into GRPO (trainer/kept.py).
+into GRPO (trainer/workers/kept_processes.py).
 
 The driver asks the process for one message after the other. For an evaluation, the process publishes its weights as the
 learner does, and waits for the accuracy:
@@ -39,14 +39,14 @@ from rollout.weights.handle import Incarnation
 from rollout.weights.transport import nccl_environment
 from trainer.batch.pass_limit import PassTrial
 from trainer.evaluation.evaluate import GreedyAnswer, evaluate, nothing_scored, record_answers
-from trainer.hosts import sft_resources
-from trainer.kept import find_kept
 from trainer.learner.actor import LearnerActor, import_rank
 from trainer.learner.saved_limit import SavedLimit
-from trainer.services import Measured, open_measured, start_ahead
 from trainer.sft.cache import may_hold
 from trainer.sft.process import Due, SftProcess, import_stage
 from trainer.sft.progress import LoweredLimit, SftProgress
+from trainer.workers.hosts import sft_resources
+from trainer.workers.kept_processes import find_kept
+from trainer.workers.services import Measured, open_measured, start_ahead
 
 logger = logging.getLogger(__name__)
 

@@ -24,8 +24,8 @@ from rollout.launch import worker_options
 from rollout.placement import open_placement, place_engine, place_rank
 from trainer.evaluation.evaluate import evaluation_reward
 from trainer.learner.actor import rank_options
-from trainer.resources import demand_for_grpo
 from trainer.sft.task import _options as sft_options
+from trainer.start.resources import demand_for_grpo
 
 pytestmark = pytest.mark.integration
 CARDS = {"0", "1", "2", "3"}

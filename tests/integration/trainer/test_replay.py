@@ -16,7 +16,7 @@ from conf.load import load, to_yaml
 from conf.schema.root import TrainConfig
 from tests.support.models.tiny_qwen2 import tiny_qwen2
 from trainer.batch.sequences import SkippedUpdates, TrainingSequence
-from trainer.skipped import BATCH, SKIPPED, SkippedBatch, write_batch
+from trainer.grpo.skipped_batches import BATCH, SKIPPED, SkippedBatch, write_batch
 
 pytestmark = [pytest.mark.integration, pytest.mark.timeout(600)]
 

@@ -309,7 +309,7 @@ def interrupted_run(tmp_path, monkeypatch) -> list[str]:
         raise KeyboardInterrupt
 
     monkeypatch.setattr("trainer.run.fine_tuned", interrupted)
-    monkeypatch.setattr("trainer.launcher.local_ray", lambda cluster, metrics: nullcontext())
+    monkeypatch.setattr("trainer.start.launcher.local_ray", lambda cluster, metrics: nullcontext())
     places = [f"run.dir={tmp_path}", f"sft.cache={tmp_path}/cache", f"data.root={tmp_path}/demo"]
     settings = ["experiment=quickstart", *places, "data.sft_size=8", "data.train_size=8", "data.heldout_size=4"]
     with pytest.raises(KeyboardInterrupt):
@@ -334,7 +334,7 @@ def test_the_page_of_a_run_of_the_stage_names_its_own_settings(interrupted_run, 
 
 
 def test_an_interrupted_run_of_the_stage_refuses_to_continue_with_other_settings(interrupted_run):
-    from trainer.resume import ResumeRefused
+    from trainer.resuming.saved_run import ResumeRefused
     from trainer.run import run
 
     with pytest.raises(ResumeRefused, match="sft.learning_rate"):

@@ -16,7 +16,7 @@ from rollout.tasks import TaskSet
 from rollout.turns import TURN_FOLDER
 from rollout.waiting import ResourcesMissing
 from tests.support.commands.job_service import Stepped, wait_until
-from trainer.resources import RunResources
+from trainer.start.resources import RunResources
 
 pytestmark = pytest.mark.integration
 

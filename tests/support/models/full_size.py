@@ -23,8 +23,8 @@ from trainer.learner.attention import flash
 from trainer.learner.packing import pack_shared_prefix
 from trainer.learner.policy import attention_name, gathered_weights
 from trainer.learner.storage import narrow_frozen
-from trainer.services import _learner_spec
 from trainer.sft import stage
+from trainer.workers.services import _learner_spec
 
 
 class Counted(LiveBytes):

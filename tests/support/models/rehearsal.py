@@ -38,8 +38,8 @@ from trainer.learner import fused, loading, logprobs, rank, state
 from trainer.learner.attention import flash
 from trainer.learner.policy import attention_name
 from trainer.learner.spec import Rendezvous
-from trainer.services import _learner_spec
 from trainer.weights import gpu
+from trainer.workers.services import _learner_spec
 
 
 class InlineThread:

@@ -15,7 +15,7 @@ from records.checkpoint import CheckpointStore, RunState
 from records.identity import Identity, _model_facts, sft_facts
 from tests.support.models.peft_adapters import disturb
 from tests.support.models.tiny_qwen2 import tiny_qwen2
-from trainer.adapter_policy import describe_adapters
+from trainer.grpo.adapter_policy import describe_adapters
 from trainer.learner.loading import load_trained
 from trainer.learner.spec import LearnerSpec
 from trainer.learner.state import Progress, save_state

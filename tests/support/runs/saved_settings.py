@@ -7,7 +7,7 @@ import yaml
 from conf.load import load, to_yaml
 from conf.paths import absolute
 from conf.schema.root import TrainConfig
-from trainer.saved_settings import with_saved_settings
+from trainer.resuming.saved_settings import with_saved_settings
 
 
 def loaded(*overrides):

@@ -10,7 +10,7 @@ from types import SimpleNamespace
 import pytest
 from transformers import Qwen2Config
 
-import trainer.guard
+import trainer.grpo.learner_guard
 import trainer.run
 import trainer.sft.task
 from conf.load import load
@@ -90,10 +90,10 @@ def train(tmp_path, monkeypatch):
             yield SimpleNamespace(rewards=rewards, verdicts=verdicts, watch=asyncio.Event().wait, **parts)
             await asyncio.gather(rewards.close(), verdicts.close())
 
-    monkeypatch.setattr("trainer.launcher.local_ray", lambda cluster, metrics: contextlib.nullcontext())
+    monkeypatch.setattr("trainer.start.launcher.local_ray", lambda cluster, metrics: contextlib.nullcontext())
     monkeypatch.setattr(trainer.run, "check_inputs", lambda *_, sft_alone: None)
     monkeypatch.setattr(trainer.run, "fine_tuned", fine_tuned)
-    monkeypatch.setattr(trainer.guard, "open_services", services)
+    monkeypatch.setattr(trainer.grpo.learner_guard, "open_services", services)
     monkeypatch.setattr(trainer.sft.task, "open_measured", services)
     monkeypatch.chdir(tmp_path)
 

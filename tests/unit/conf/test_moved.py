@@ -281,7 +281,7 @@ def test_the_schema_of_a_module_is_found_under_its_earlier_name():
     ("old", "new", "names"),
     [
         ("conf.schema.root", "conf.schema.conflicts", "TOKEN_LOSSES ORACLE"),
-        ("trainer.search.stage", "trainer.searchable", "can_search"),
+        ("trainer.search.stage", "trainer.prepared.searchable", "can_search"),
         ("trainer.search.find", "trainer.search.databases", "MAX_CELLS"),
         ("rewards.sql.repair.text", "rewards.quoting", "quote_text"),
         ("rewards.sql.repair.keys", "rewards.sql.keys", "Key declared_keys stated_keys"),

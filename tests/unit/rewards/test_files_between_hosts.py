@@ -14,7 +14,7 @@ from conf.web.address import reserve_port
 from rewards import ray_files, ray_nodes
 from rewards.ray_files import DriverFiles, FilesNotCopied, fetch_folder, is_shared, writing_for_driver
 from rewards.ray_nodes import Node, first_missing
-from trainer.hosts import check_room_for_sft
+from trainer.workers.hosts import check_room_for_sft
 
 
 @pytest.fixture

@@ -18,7 +18,7 @@ from rewards.client import RewardClient
 from rewards.components.memory.store import VerifiedTrace
 from rewards.replica import LOOKS, ActorFailed, ActorGone, Reply, RewardServerLost
 from rewards.scorer import ScorerStats
-from trainer.step_metrics import reward_server_metrics
+from trainer.recording.step_metrics import reward_server_metrics
 
 LIMIT_S = 0.2
 SILENT_S = LIMIT_S

@@ -28,8 +28,8 @@ from rollout.launch import ray_workers, worker_options
 from rollout.models.shared import shared_copy
 from rollout.port import EngineSpec
 from tests.support.paths import ROOT
-from trainer import inputs
 from trainer.learner.actor import rank_options
+from trainer.start import inputs
 
 
 def config(*settings: str) -> TrainConfig:
@@ -52,7 +52,7 @@ def snapshot(tmp_path: Path) -> Path:
 def test_workers_of_a_cluster_need_nothing_of_the_drivers_cache(
     on_cluster, by_name, copied, snapshot, tmp_path, monkeypatch
 ):
-    monkeypatch.setattr("trainer.model_commit.model_folder", lambda _: snapshot)
+    monkeypatch.setattr("trainer.resuming.model_commit.model_folder", lambda _: snapshot)
     monkeypatch.setattr(inputs, "identity_of", lambda *_: Identity(facts={}))
     settings = ["model=pretrained", f"model.path={'org/name' if by_name else snapshot}", f"run.dir={tmp_path}/runs"]
     job = config(*settings, *(["cluster.address=auto"] if on_cluster else []))

@@ -43,8 +43,8 @@ from selection.replies import Sampled
 from selection.weighing import best_place, start_weights
 from tests.support.databases.dogs import write_dogs
 from tests.support.runs.scripted_run import COUNT, Scripted, train  # noqa: F401 (a fixture)
-from trainer.ending import Ending
-from trainer.pace import advise_sft, with_sft_minutes
+from trainer.pacing.ending import Ending
+from trainer.pacing.pace import advise_sft, with_sft_minutes
 from trainer.sft.episodes import check_responses
 
 RUN = Path("runs/one_database")
@@ -224,11 +224,11 @@ def test_the_engine_of_ask_evaluates_and_services_start_only_for_grpo_that_is_wo
         monkeypatch.setattr("trainer.evaluation.native_replies.open_engine", lambda *_, **__: Searching(chance))
         return run("sft.search_minutes=0", "resume=auto", *settings)
 
-    monkeypatch.setattr("trainer.training.evaluates_natively", lambda config, policy: True)
-    monkeypatch.setattr("trainer.run_record.write_report", str)
+    monkeypatch.setattr("trainer.grpo.training.evaluates_natively", lambda config, policy: True)
+    monkeypatch.setattr("trainer.recording.run_record.write_report", str)
     Path("known").write_text(json.dumps({"question": "Number of dogs?", "sql": COUNT, "database": "pack.sqlite"}))
     with monkeypatch.context() as patched:
-        patched.setattr("trainer.guard.open_services", lambda *_: pytest.fail("the services were started"))
+        patched.setattr("trainer.grpo.learner_guard.open_services", lambda *_: pytest.fail("the services were started"))
         run_natively(0.6, "pipeline.minutes=0.9")
         assert "GRPO makes no step: too few fit into pipeline.minutes=0.9" in capsys.readouterr().out
         run_natively(0.999)
@@ -259,8 +259,8 @@ class Stumbling(Searching):
 
 def test_samples_follow_likeliest_replies_that_give_no_answer(run, monkeypatch):
     monkeypatch.setattr("trainer.evaluation.native_replies.open_engine", lambda *_, **__: Stumbling())
-    monkeypatch.setattr("trainer.training.evaluates_natively", lambda config, policy: True)
-    monkeypatch.setattr("trainer.run_record.write_report", str)
+    monkeypatch.setattr("trainer.grpo.training.evaluates_natively", lambda config, policy: True)
+    monkeypatch.setattr("trainer.recording.run_record.write_report", str)
     Path("known").write_text(json.dumps(age_of("Rex", database="pack.sqlite")))
     run("sft.search_minutes=0", "pipeline.minutes=0.9", "evaluation.n=5")
     assert "count" in [one.task_id for one in read_weighed(RUN)[0].verdicts if one.both]
@@ -293,8 +293,8 @@ def test_a_runs_fit_and_ask_give_the_same_query_and_confidence(engine, settings,
 
     monkeypatch.setattr(trainer.evaluation.weigh, "rate_answers", note_options)
     monkeypatch.setattr("trainer.evaluation.native_replies.open_engine", lambda *_, **__: engine)
-    monkeypatch.setattr("trainer.training.evaluates_natively", lambda config, policy: True)
-    monkeypatch.setattr("trainer.run_record.write_report", str)
+    monkeypatch.setattr("trainer.grpo.training.evaluates_natively", lambda config, policy: True)
+    monkeypatch.setattr("trainer.recording.run_record.write_report", str)
     with open("asked", "a") as file:
         file.write(json.dumps(age_of("Duke", question="Say how old Duke is.", database="pack.sqlite")) + "\n")
     run("sft.search_minutes=0", "pipeline.minutes=0.9", *settings)

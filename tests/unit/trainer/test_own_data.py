@@ -23,7 +23,7 @@ from tests.support.runs.own_data import OWN, loaded
 from tests.support.workers.fake_engine import FakeEngine, prompt_at
 from trainer.checks.probe import WritesNoSql, probe
 from trainer.command import TrainingCommand
-from trainer.ending import Ending, has_ended
+from trainer.pacing.ending import Ending, has_ended
 from trainer.sft.cache import keep_history
 from trainer.sft.order import checkpoint_interval
 from trainer.sft.record import StageRows

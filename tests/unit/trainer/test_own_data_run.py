@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-import trainer.guard
+import trainer.grpo.learner_guard
 import trainer.run
 import trainer.sft.task
 from records.carried import read_carried

@@ -12,9 +12,9 @@ from conf.schema.root import TrainConfig
 from records.identity import Identity, setting_facts
 from rollout.shape import PUBLISHED, to_config
 from rollout.tasks import TaskSet
-from trainer.inputs import Inputs, with_fitting_prompt
-from trainer.published_rate import describe_float32_rate
-from trainer.saved_settings import with_saved_settings
+from trainer.checks.published_rate import describe_float32_rate
+from trainer.resuming.saved_settings import with_saved_settings
+from trainer.start.inputs import Inputs, with_fitting_prompt
 
 REFERENCE = ("experiment=finer_3b_spider", "data.root=spider")
 FLOAT32 = ("cluster=local", "learner.dtype=float32")

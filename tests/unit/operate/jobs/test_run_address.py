@@ -35,8 +35,8 @@ from records.model_folder import whole_model
 from records.trained_run import trained_run
 from rewards.carriers import SqlTask
 from tests.support.runs.served_runs import head, save_checkpoint, write_run  # noqa: F401
-from trainer import example_database
-from trainer.result import name_curve, name_report, suggest_question
+from trainer.recording import example_database
+from trainer.recording.last_lines import name_curve, name_report, suggest_question
 
 MIB = 2**20
 WEIGHTS = "model.safetensors"

@@ -23,7 +23,7 @@ from records.run_folder import RunFolder, read_config
 from records.run_index import RunIndex
 from rewards.carriers import SqlTask
 from tests.support.databases.dogs import write_dogs
-from trainer.saved_settings import with_saved_settings
+from trainer.resuming.saved_settings import with_saved_settings
 
 
 def configure(project: Path, *more: str) -> TrainConfig:

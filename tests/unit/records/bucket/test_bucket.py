@@ -38,9 +38,9 @@ from records.model_folder import model_folder, whole_model
 from records.run_folder import LedgerRow, RunFolder, is_open
 from records.trained_run import trained_run
 from rollout.tasks import load_tasks
-from trainer.bucket import fetch_run, uploading
 from trainer.command import TrainingCommand
-from trainer.result import name_report, suggest_question
+from trainer.recording.bucket import fetch_run, uploading
+from trainer.recording.last_lines import name_report, suggest_question
 
 pytestmark = pytest.mark.integration
 

@@ -17,7 +17,7 @@ from records.digests import split_digest
 from rollout.tasks import DataError, load_tasks
 from tests.support.databases.dogs import write_dogs
 from trainer.data import checked
-from trainer.inputs import check_known_answers
+from trainer.start.inputs import check_known_answers
 
 COUNT, OLDEST = "SELECT count(*) FROM dog", "SELECT name FROM dog ORDER BY age DESC LIMIT 1"
 LINES = [

@@ -21,9 +21,9 @@ from rollout.tools.definitions import TOOLS
 from tests.support.databases.dogs import write_dogs
 from tests.support.prompts.byte_tokenizer import byte_tokenizer
 from trainer.data import checked
-from trainer.inputs import load_inputs
 from trainer.sft.cache import content_hash
 from trainer.sft.corpus import Corpus, build_corpus
+from trainer.start.inputs import load_inputs
 
 load_tasks = partial(builder.load_tasks, transcripts_suffice=True)
 TOKENIZER = byte_tokenizer()

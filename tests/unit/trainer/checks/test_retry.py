@@ -18,7 +18,7 @@ from records.run_folder import LedgerRow, RunFolder
 from trainer.checks.notice_watch import NoticeWatch
 from trainer.checks.retry import choose_start, prepare_retry
 from trainer.command import TrainingCommand
-from trainer.recipe_rate import write_recipe_rate
+from trainer.recording.recipe_rate import write_recipe_rate
 
 TASK_IDS = tuple(map(str, range(100)))
 

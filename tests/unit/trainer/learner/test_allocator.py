@@ -16,7 +16,7 @@ import json, os, sys
 from conf.load import load
 from conf.schema.root import TrainConfig
 from trainer.learner.actor import LearnerActor
-from trainer.services import _learner_spec
+from trainer.workers.services import _learner_spec
 from trainer.sft.process import SftProcess
 
 class TellAtImport:

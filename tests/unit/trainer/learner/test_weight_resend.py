@@ -11,7 +11,7 @@ from rollout.pool import RolloutPool
 from tests.support.workers.fake_workers import Fleet, ask, broadcast, started
 from trainer.learner.group import LearnerPolicy
 from trainer.learner.spec import LearnerLost
-from trainer.services import Services
+from trainer.workers.services import Services
 
 
 class FakeLearner:

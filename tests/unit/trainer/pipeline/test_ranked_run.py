@@ -26,7 +26,7 @@ from trainer.pipeline.buffer import GroupBuffer
 from trainer.pipeline.loop import StepOutcome, TooManyUnscorable, TrainingLoop
 from trainer.pipeline.producer import Produced, Producer
 from trainer.preemption import Preemption
-from trainer.step_metrics import ledger_row, outcome_metrics
+from trainer.recording.step_metrics import ledger_row, outcome_metrics
 from trainer.timing import StageClock
 
 STEADY = ("SELECT name FROM singer WHERE age > 30", "SELECT count(*) FROM singer", "SELECT max(age) FROM singer")

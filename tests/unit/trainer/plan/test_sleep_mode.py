@@ -22,8 +22,8 @@ from trainer.plan.layout import GIB
 from trainer.plan.machine import assumed
 from trainer.plan.traffic import count_traffic
 from trainer.plan.transfer import count_pinned
-from trainer.services import _list_workers
 from trainer.sft import task
+from trainer.workers.services import _list_workers
 
 JOB = ("experiment=finer_3b_spider", "data.root=x", "learner.lora.rank=32", "pipeline.max_staleness=0")
 

@@ -16,10 +16,10 @@ from rewards.answers.reader import read_known_answer
 from rewards.carriers import SqlTask
 from rewards.sql.executor import ExecutorPool
 from rollout.tasks import load_tasks
+from trainer.prepared.searchable import can_search
 from trainer.search import tables
 from trainer.search.find import find_queries
 from trainer.search.stage import FILE, with_found_queries
-from trainer.searchable import can_search
 
 SCRIPT = """
 CREATE TABLE owner (id INTEGER PRIMARY KEY, name TEXT, town TEXT);

@@ -20,7 +20,7 @@ from rewards.components.memory.embedders import EmbedderUnavailable, build_embed
 from rewards.components.memory.pooled import PooledModel, read_pooling
 from rewards.components.memory.trace import VerifiedTrace
 from trainer.plan.demands import other_demands
-from trainer.saved_settings import with_saved_settings
+from trainer.resuming.saved_settings import with_saved_settings
 
 PRETRAINED = ("experiment=quickstart_reasoning", "model=smollm2_135m")
 

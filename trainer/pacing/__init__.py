@@ -1,0 +1,1 @@
+"""How a run divides its minutes between the stages, and when it ends before its last step."""

@@ -1,0 +1,1 @@
+"""What a run writes about itself: its records, its last lines, and their copy in a bucket."""

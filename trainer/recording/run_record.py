@@ -1,0 +1,280 @@
+"""Writes the records of a run except its metrics: configuration, index row, omitted data, and how the run ended."""
+
+import logging
+import shutil
+from collections import Counter
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager, suppress
+from dataclasses import replace
+from pathlib import Path
+
+from conf.errors import QuorumError
+from conf.events import report
+from conf.load import to_yaml
+from conf.options import flat
+from conf.schema.rollout import PromptConfig
+from conf.schema.root import TrainConfig
+from conf.terminal import visible
+from records.checkpoint import Checkpoint, step_of
+from records.files import Json, RecordsDamaged, read_rows
+from records.heldout import HeldoutHistory, read_answers
+from records.identity import Identity
+from records.index.collect import best_checkpoint, checkpoints
+from records.index.register import Registration
+from records.no_effect import has_nothing_right
+from records.parent import write_parent
+from records.project_paths import find_project
+from records.questions import write_questions
+from records.report.health import describe_optimism
+from records.report.run_page import write_curve, write_report
+from records.run_folder import DROPPED, SFT_METRICS, RunFolder, has_rows
+from records.segments import Segment, write_segments
+from records.summary import Status, engine_versions, summarise
+from records.weighed import read_weighed
+from rewards.carriers import SqlTask
+from rollout.prompt.cut import CUT, CutPrompt
+from rollout.tasks import Dropped, TaskSet
+from rollout.tasks.check import describe_empty
+from rollout.tasks.jsonl import GROWN
+from rollout.tasks.own_databases import has_own_database
+from trainer.data import PreparedData
+from trainer.pacing.pace import advise_sft
+from trainer.prepared.deferred import DeferredPrompts
+from trainer.prepared.late import LateCheck
+from trainer.prepared.sample import MANY
+from trainer.recording.last_lines import describe_result, name_curve, name_report, suggest_question
+from trainer.recording.recipe_rate import write_recipe_rate
+from trainer.sft.begun import BegunStage
+
+logger = logging.getLogger(__name__)
+
+
+class RunRecord:
+    """The records of one run. Nothing is written before `begin`, so a run that is refused leaves the folder and its
+    earlier run unchanged.
+    """
+
+    def __init__(self, config: TrainConfig, folder: RunFolder, resumed: Checkpoint | None) -> None:
+        self._config = config
+        self._folder = folder
+        self._resumed = resumed
+        self._entry: Registration | None = None
+        self._dropped: list[Dropped] = []
+        self._dropped_before: list[Dropped] = []
+        self._deferred: DeferredPrompts | None = None
+        self._late: LateCheck | None = None
+        self._cut: list[CutPrompt] = []
+        self._stage: BegunStage | None = None
+        self._parent: Path | None = None
+        self._segments: Sequence[Segment] = ()
+        self._databases: dict[str, str] = {}
+        self._examples: tuple[SqlTask, ...] = ()
+        """Questions for the command in the last lines, the preferred ones first."""
+
+    @property
+    def begun(self) -> bool:
+        return self._entry is not None
+
+    def begin(self, tasks: TaskSet) -> None:
+        """Writes the run to its folder and to the run index. Raises QuorumError."""
+        if self._resumed and (len(tasks.train) > MANY or any(map(has_own_database, tasks.train))):
+            self._dropped_before = self._folder.dropped()
+        if self._resumed is None and not has_rows(self._folder.path):
+            write_recipe_rate(self._config, self._folder.path)
+        if self._config.resume == "auto":
+            self._folder.rewind(self._resumed.state.step if self._resumed else None)
+        self._entry = Registration(self._config, self._folder.path, self._parent)
+        write_segments(self._folder.path, self._segments)
+        if self._parent is not None:
+            write_parent(self._folder.path, self._parent)
+        if self._stage is not None:  # first: the earlier config.yaml may be all that names the stage
+            self._stage.write(self._folder.path)
+        self._folder.write_config(to_yaml(self._config))
+        self._entry.add_data(tasks)
+        self._examples = (*tasks.heldout, *tasks.train, *tasks.sft)
+        if self._config.data.type == "jsonl" and find_project(self._folder.path):
+            own = (*tasks.sft, *tasks.train, *tasks.heldout, *tasks.unanswerable)
+            write_questions(self._folder.path, (task for task in own if task.source != GROWN))
+        self._folder.write_dropped(self._dropped)
+
+    def keep_prompt(self, prompt: PromptConfig) -> None:
+        """Before `begin`: the prompt with the selector that the run has learned."""
+        self._config = self._config.model_copy(update={"prompt": prompt})
+
+    def keep_parent(self, checkpoint: Path) -> None:
+        """Before `begin`: the checkpoint of another run from which this one starts."""
+        self._parent = checkpoint
+
+    def keep_segments(self, segments: Sequence[Segment]) -> None:
+        """Before `begin`: the parts of a resumed run, with the one that begins now."""
+        self._segments = segments
+
+    def keep_stage(self, stage: BegunStage) -> None:
+        """Writes which SFT stage the run has, once the run has begun."""
+        self._stage = stage
+        if self.begun:
+            stage.write(self._folder.path)
+
+    def leave_out_as_before(self) -> None:
+        """Keeps the other rows of dropped.jsonl: those of an SFT stage that is gone. Raises RecordsDamaged."""
+        known = {(entry.id, entry.reason) for entry in self._dropped}
+        self.leave_out([entry for entry in self._folder.dropped() if (entry.id, entry.reason) not in known])
+
+    def leave_out(self, entries: Sequence[Dropped]) -> None:
+        """Reports what was left out of the data, and writes it to dropped.jsonl once the run has begun."""
+        self._dropped += entries
+        if self.begun:
+            self._folder.write_dropped(self._dropped)
+        for reason, count in Counter(entry.reason for entry in entries).items():
+            report("data_left_out", reason, f"left out {count} x {reason} ({self._folder.path / DROPPED})")
+
+    def keep_late_check(self, late: LateCheck) -> None:
+        self._late = late
+
+    def tell_late_check(self, *, so_far: bool = False) -> None:
+        """Records what the late check has found, once: when it has ended, or with `so_far` now."""
+        late = self._late
+        if late is None or not (so_far or late.has_ended):
+            return
+        self._late, checked = None, late.tasks[: late.checked]
+        self._leave_out_new(late.dropped)
+        if late.empty:
+            golds = sum(task.has_gold for task in checked)
+            logger.warning(visible(describe_empty(len(late.empty), golds, "further training questions", late.empty[0])))
+        if len(checked) < len(late.tasks):
+            logger.info(
+                f"the check of the data has not reached {len(late.tasks) - len(checked):,} training questions: those "
+                "that GRPO drew were checked then, and the next run on this data goes on with the others"
+            )
+
+    def _leave_out_drawn(self) -> None:
+        """Records the tasks that were found unusable when they were drawn, also before the run was resumed."""
+        self.tell_late_check(so_far=True)
+        if self._deferred is not None:
+            self._leave_out_new([*self._dropped_before, *self._deferred.dropped.values()])
+            if self._deferred.cut:
+                self._folder.write_cut([*self._cut, *self._deferred.cut.values()])
+
+    def _leave_out_new(self, entries: Sequence[Dropped]) -> None:
+        known = {entry.id for entry in self._dropped}
+        self.leave_out(list({entry.id: entry for entry in entries if entry.id not in known}.values()))
+
+    def say_what_is_cut(self, data: PreparedData) -> None:
+        """Reports for each split how many prompts lack columns of their schema."""
+        for sentence in data.cut_sentences(self._config.prompt.max_tokens, self._folder.path / CUT):
+            report("schema_cut", "prompts", sentence)
+
+    def write_identity(self, identity: Identity, data: PreparedData) -> None:
+        """Writes the run's identity, and which prompts lack columns. Called when the data is ready."""
+        self._cut = [one for prompts in data.cut.values() for one in prompts]
+        self._databases = {prompt.task.id: prompt.task.db_id for prompt in data.heldout}
+        self._deferred = data.deferred
+        self._folder.write_cut(self._cut)
+        self._folder.write_identity(identity)
+
+    def end(self, status: Status, cause: str | None, *, wall_s: float, pending: dict[str, float]) -> bool:
+        """Writes summary, report and curve. Returns whether the run has rows. `pending`: seconds by stage that are in
+        no row yet.
+        """
+        if self._entry is None:  # the run did not begin, and the folder may hold an earlier one
+            return False
+        rows = self._folder.metrics()
+        try:
+            sft_rows = list(read_rows(self._folder.path / SFT_METRICS))
+        except RecordsDamaged as error:  # it must not take the place of what ended the run
+            report("outcome_not_recorded", "summary", f"the time of SFT's steps is not in the summary: {error}")
+            sft_rows = []
+        summary = summarise(
+            rows,
+            status=status,
+            error=cause,
+            wall_s=wall_s,
+            n=self._config.evaluation.n,
+            selection=self._config.evaluation.selection,
+            seed=self._config.seed,
+            versions=engine_versions(),
+            pending=pending,
+            sft_rows=sft_rows,
+        )
+        try:
+            self._leave_out_drawn()
+            if status == "finished":
+                settings = dict(flat(self._config.model_dump(mode="json")))
+                if optimism := describe_optimism(self._folder.path, rows, settings):
+                    logger.info(optimism)
+                if self._config.pipeline.paced and summary.training_share is not None:
+                    logger.info(f"steps of SFT and GRPO took {100 * summary.training_share:.0f} % of the run's time")
+                summary = replace(summary, conclusion=self._conclusion(summary.steps))
+                if advice := advise_sft(self._config, self._folder.path):
+                    logger.info(advice)
+            self._folder.finish(summary)
+            logger.info(f"report: {name_report(self._folder.path, write_report(self._folder.path))}")
+            if curve := write_curve(self._folder.path):
+                logger.info(f"learning curve: {name_curve(self._folder.path, curve)}")
+            self._entry.end(summary)
+            if status == "finished":
+                self._log_result(rows, sft_rows)
+        except (OSError, QuorumError) as error:
+            # On a full disk what ended the run is the error to raise, and a finished run stays finished.
+            report("outcome_not_recorded", "summary", f"the run's outcome could not be recorded: {error}")
+        if summary.conclusion:
+            logger.info(summary.conclusion)
+        return bool(rows)
+
+    def _log_result(self, rows: list[Json], sft_rows: list[Json]) -> None:
+        """Raises RecordsDamaged."""
+        path = self._folder.path
+        best = best_checkpoint(path)
+        stage = "SFT" if any("sft/steps" in row for row in rows) else "GRPO"
+        base_rows = [row for row in sft_rows if row["step"] == 0 and stage == "GRPO"]
+        for line in describe_result(base_rows, None, stage="SFT"):
+            logger.info(line)
+        for line in describe_result(rows, step_of(best) if best else None, stage=stage):
+            logger.info(line)
+        if has_nothing_right(rows) and not any(row.get("eval/greedy_ex") for row in rows):
+            logger.warning("not one completion of this run was right: its report says what to try")
+        elif checkpoints(path):
+            self._log_ask_command(best)
+
+    def _log_ask_command(self, best: Path | None) -> None:
+        """Suggests a question that the checkpoint `best` has answered correctly. Raises RecordsDamaged and OSError."""
+        path = self._folder.path
+        answers = read_answers(path, step_of(best)) if best else None
+        dropped = {entry.id for entry in self._dropped}
+        kept = [task for task in self._examples if task.id not in dropped]
+        solved = set(answers.right if answers else ())
+        if line := suggest_question(path, kept, solved, is_demo=self._config.data.type == "demo"):
+            logger.info(line)
+
+    def _conclusion(self, steps: int) -> str | None:
+        """What GRPO added, for the checkpoint that the run's folder stands for. With a look-up, first how many answers
+        are right; how many of them are sure is logged before. Raises RecordsDamaged.
+        """
+        best = best_checkpoint(self._folder.path) if self._config.checkpoint.best else None
+        if best is None:
+            return None
+        added = HeldoutHistory(self._folder.path).conclusion(step_of(best), self._databases, steps)
+        weighed = read_weighed(self._folder.path).get(step_of(best))
+        if weighed is not None and weighed.sureness:
+            logger.info(weighed.sureness)
+        return added if weighed is None else " ".join(filter(None, (weighed.sentence, added)))
+
+
+def missing_folders(path: Path) -> list[Path]:
+    """`path` and its parents that do not exist yet, the deepest first."""
+    return [folder for folder in (path, *path.parents) if not folder.exists()]
+
+
+@contextmanager
+def remove_if_refused(missing: list[Path], record: RunRecord) -> Iterator[None]:
+    """Removes the folders `missing`, which were created for this run (the deepest first), if the run ends before it
+    begins.
+    """
+    try:
+        yield
+    finally:
+        if missing and not record.begun:
+            shutil.rmtree(missing[0], ignore_errors=True)
+            for parent in missing[1:]:
+                with suppress(OSError):  # another run has begun beside this one
+                    parent.rmdir()
