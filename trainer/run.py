@@ -67,7 +67,7 @@ from trainer.resuming.saved_run import Saved, saved
 from trainer.search.stage import with_found_queries
 from trainer.sft.cache import left_out
 from trainer.sft.record import SftRecord
-from trainer.sft.task import fine_tuned, prepare_stage
+from trainer.sft.task import prepare_stage
 from trainer.start.inputs import (
     Inputs,
     check_inputs,
@@ -371,7 +371,6 @@ class _Session:
             preemption=self._preemption,
             sft_alone=self._sft_alone,
             started=self._started,
-            fine_tune=fine_tuned,
             resources=self._resources,
             wandb=self._wandb,
         )

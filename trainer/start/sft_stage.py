@@ -3,12 +3,11 @@
 import asyncio
 import logging
 import time
-from collections.abc import Callable, Coroutine, Iterator
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass, field
 from functools import partial
 from pathlib import Path
-from typing import Any
 
 from conf.schema.root import TrainConfig
 from records.carried import carried_by_training
@@ -29,6 +28,7 @@ from trainer.sft.begun import BegunStage, stage_name, stage_with
 from trainer.sft.cache import left_out
 from trainer.sft.progress import SftProgress
 from trainer.sft.record import SftRecord, StageRows, keep_policy
+from trainer.sft.task import fine_tuned
 from trainer.start.inputs import Inputs, with_sft
 from trainer.start.resources import RunResources
 from trainer.timing import StageClock
@@ -55,8 +55,6 @@ class Tuning:
     sft_alone: bool
     started: float
     """time.monotonic() at the run's start. `run_alone` moves it back by the time of the stage's earlier parts."""
-    fine_tune: Callable[..., Coroutine[Any, Any, Path]]
-    """Trains the stage, and gives its policy: `trainer.sft.task.fine_tuned`."""
     wandb: WandbSink | None = None
     resources: RunResources = field(default_factory=RunResources)
 
@@ -91,7 +89,7 @@ class Tuning:
             end.outcome = self._describe_source(name, maker)
             # After its name is known: another machine, with other minutes left, still finds the stage in the cache.
             paced = with_sft_minutes(config, tasks, elapsed_s=self._elapsed_s)
-            policy = asyncio.run(self.fine_tune(paced, tasks, self._with_trial(partial(self._report, rows)), name=name))
+            policy = asyncio.run(fine_tuned(paced, tasks, self._with_trial(partial(self._report, rows)), name=name))
         rows.end(policy)
         if self.wandb is not None:
             self.wandb.write_sft_stage()
@@ -145,9 +143,7 @@ class Tuning:
                 self._in_sft_stage(),
             ):
                 end.outcome = self._describe_source(name, maker)
-                policy = asyncio.run(
-                    self.fine_tune(self.config, tasks, self._with_trial(record), name=name, whole=True)
-                )
+                policy = asyncio.run(fine_tuned(self.config, tasks, self._with_trial(record), name=name, whole=True))
         finally:
             if self.before is not None:  # only the stage knows how long its earlier parts took
                 earlier = max(0.0, record.seconds - self.clock.total["sft"])

@@ -308,7 +308,7 @@ def interrupted_run(tmp_path, monkeypatch) -> list[str]:
         record(SftProgress(step=1, steps=9, seconds=500.0, loss=2.0, tokens=5))
         raise KeyboardInterrupt
 
-    monkeypatch.setattr("trainer.run.fine_tuned", interrupted)
+    monkeypatch.setattr("trainer.start.sft_stage.fine_tuned", interrupted)
     monkeypatch.setattr("trainer.start.launcher.local_ray", lambda cluster, metrics: nullcontext())
     places = [f"run.dir={tmp_path}", f"sft.cache={tmp_path}/cache", f"data.root={tmp_path}/demo"]
     settings = ["experiment=quickstart", *places, "data.sft_size=8", "data.train_size=8", "data.heldout_size=4"]

@@ -92,7 +92,7 @@ def train(tmp_path, monkeypatch):
 
     monkeypatch.setattr("trainer.start.launcher.local_ray", lambda cluster, metrics: contextlib.nullcontext())
     monkeypatch.setattr(trainer.run, "check_inputs", lambda *_, sft_alone: None)
-    monkeypatch.setattr(trainer.run, "fine_tuned", fine_tuned)
+    monkeypatch.setattr("trainer.start.sft_stage.fine_tuned", fine_tuned)
     monkeypatch.setattr(trainer.grpo.learner_guard, "open_services", services)
     monkeypatch.setattr(trainer.sft.task, "open_measured", services)
     monkeypatch.chdir(tmp_path)

@@ -74,7 +74,7 @@ def test_sft_is_evaluated_on_questions_that_have_only_an_answer(train, monkeypat
                 record(SftProgress(step=step, steps=2, seconds=1.0, greedy_ex=found.accuracy, heldout=found))
         return tmp_path / "model"
 
-    monkeypatch.setattr(trainer.run, "fine_tuned", fine_tuned)
+    monkeypatch.setattr("trainer.start.sft_stage.fine_tuned", fine_tuned)
     train({"sql": OLDEST}, "pipeline.steps=1")
     before, after = read_evaluations(RUN / SFT_HELDOUT)
     assert (len(before.wrong), len(after.right), before.right, after.wrong) == (19, 19, (), ())
@@ -89,7 +89,7 @@ def test_a_stage_that_ends_early_names_the_way_on_and_has_a_report(train, monkey
         raise end("lost")
 
     with monkeypatch.context() as patch:
-        patch.setattr(trainer.run, "fine_tuned", fine_tuned)
+        patch.setattr("trainer.start.sft_stage.fine_tuned", fine_tuned)
         with pytest.raises(end):
             train({"sql": OLDEST})
     assert capsys.readouterr().out.splitlines()[-1].endswith("the same command with resume=auto")
@@ -124,7 +124,7 @@ def test_sft_alone_ends_with_its_result_and_then_its_folder(train, monkeypatch, 
             record(SftProgress(step=step, steps=2, seconds=1.0, greedy_ex=accuracy))
         return tmp_path / "model"
 
-    monkeypatch.setattr(trainer.run, "fine_tuned", fine_tuned)
+    monkeypatch.setattr("trainer.start.sft_stage.fine_tuned", fine_tuned)
     monkeypatch.setattr(trainer.run, "run", partial(trainer.run.run, sft_alone=True))
     train({"sql": OLDEST})
     *_, accuracy, ask, folder = capsys.readouterr().out.splitlines()

@@ -111,7 +111,7 @@ def test_a_resume_completes_a_run_that_is_only_an_sft_stage(train, train_and_kil
         record(SftProgress(step=2, steps=2, seconds=1.0, greedy_ex=0.5))
         return tmp_path / "model"
 
-    monkeypatch.setattr(trainer.run, "fine_tuned", fine_tuned)
+    monkeypatch.setattr("trainer.start.sft_stage.fine_tuned", fine_tuned)
     monkeypatch.setattr(trainer.run, "run", partial(trainer.run.run, sft_alone=True))
     train_and_kill(RunFolder, "finish")
     train({"sql": OLDEST}, "resume=auto")
@@ -123,7 +123,7 @@ def test_a_stage_from_the_cache_is_not_called_done(train, monkeypatch, capsys, t
     async def fine_tuned(config, tasks, record, *, name):
         return shutil.copytree(tmp_path / "model", Path(config.sft.cache) / name, dirs_exist_ok=True)
 
-    monkeypatch.setattr(trainer.run, "fine_tuned", fine_tuned)
+    monkeypatch.setattr("trainer.start.sft_stage.fine_tuned", fine_tuned)
     settings = ("pipeline.steps=1", f"sft.cache={tmp_path}/cache")
     train({"sql": OLDEST}, *settings)
     assert "\nSFT done in " in capsys.readouterr().out

@@ -152,7 +152,7 @@ def in_place_of_services(place: Place, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("trainer.start.launcher.local_ray", lambda cluster, metrics: contextlib.nullcontext())
     # It runs in a process of its own: tests/unit/trainer/learner/test_architectures.py.
     monkeypatch.setattr("trainer.start.inputs.check_policy", lambda config, policy: None)
-    monkeypatch.setattr(trainer.run, "fine_tuned", fine_tuned)
+    monkeypatch.setattr("trainer.start.sft_stage.fine_tuned", fine_tuned)
     monkeypatch.setattr(trainer.grpo.learner_guard.Recovery, "train", steps)
 
 
@@ -371,7 +371,9 @@ def never_fine_tuned(monkeypatch: pytest.MonkeyPatch) -> list[Path | None]:
         policies.append(recovery.policy)
         raise TrainingReached("engines")
 
-    monkeypatch.setattr(trainer.run, "fine_tuned", lambda *_, **__: pytest.fail("the stage was trained again"))
+    monkeypatch.setattr(
+        "trainer.start.sft_stage.fine_tuned", lambda *_, **__: pytest.fail("the stage was trained again")
+    )
     monkeypatch.setattr(trainer.grpo.learner_guard.Recovery, "train", train)
     return policies
 
@@ -675,7 +677,7 @@ def test_the_run_that_a_notice_of_damage_names_learns_the_same_from_the_same_que
     stage = ("sft.enabled=true", "sft.answers=plain", "sft.share=0.5", "sft.search_minutes=1")
     config = place.settings(*stage, "algo.unsolved=gold", "rollout.sampling.max_tokens=64")
     begin(place, *stage, "algo.unsolved=gold", "rollout.sampling.max_tokens=64")
-    monkeypatch.setattr(trainer.run, "fine_tuned", lambda *given, **named: pytest.fail("SFT was repeated"))
+    monkeypatch.setattr("trainer.start.sft_stage.fine_tuned", lambda *given, **named: pytest.fail("SFT was repeated"))
     monkeypatch.setattr("trainer.search.stage._search_once", lambda *given: pytest.fail("it searched again"))
     for _ in range(2):  # the new run may be damaged too
         config = paste_retry(config)

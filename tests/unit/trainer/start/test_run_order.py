@@ -48,7 +48,7 @@ def start(tmp_path, monkeypatch) -> Callable[..., None]:
         raise SftReached(" ".join(task.id for task in tasks.sft))
 
     monkeypatch.setattr("trainer.start.launcher.local_ray", lambda cluster, metrics: contextlib.nullcontext())
-    monkeypatch.setattr(trainer.run, "fine_tuned", fine_tuned)
+    monkeypatch.setattr("trainer.start.sft_stage.fine_tuned", fine_tuned)
     # It runs in a process of its own: tests/unit/trainer/learner/test_architectures.py.
     monkeypatch.setattr("trainer.start.inputs.check_policy", lambda config, policy: None)
 
@@ -204,7 +204,7 @@ def test_everything_that_was_left_out_is_written_with_its_reason(start, tmp_path
     async def train(*arguments: object) -> None:
         raise TrainingReached("engines")
 
-    monkeypatch.setattr(trainer.run, "fine_tuned", fine_tuned)
+    monkeypatch.setattr("trainer.start.sft_stage.fine_tuned", fine_tuned)
     monkeypatch.setattr(trainer.grpo.learner_guard.Recovery, "train", train)
     with pytest.raises(TrainingReached):
         start({"good": GOLD, "broken": "SELECT size FROM dog"})
@@ -233,7 +233,7 @@ def test_columns_that_prompts_leave_out_are_told_before_the_engines_start(start,
     async def train(*arguments: object) -> None:
         raise TrainingReached("engines")
 
-    monkeypatch.setattr(trainer.run, "fine_tuned", fine_tuned)
+    monkeypatch.setattr("trainer.start.sft_stage.fine_tuned", fine_tuned)
     monkeypatch.setattr(trainer.grpo.learner_guard.Recovery, "train", train)
     with pytest.raises(TrainingReached):  # a character is a token here: "dog(name, weight)" has no room for the height
         start({"shown": GOLD, "lost": "SELECT height FROM dog"}, "prompt.max_tokens=22", "logging.progress=plain")
@@ -333,7 +333,7 @@ def test_a_checkpoint_of_other_tasks_is_refused_before_the_engines_start(start, 
         await recovery.checkpoints.save(RunState(step=1, version=0, consumed=0, seed=0, wall_s=1.0), write)
         raise TrainingReached("engines")
 
-    monkeypatch.setattr(trainer.run, "fine_tuned", fine_tuned)
+    monkeypatch.setattr("trainer.start.sft_stage.fine_tuned", fine_tuned)
     monkeypatch.setattr(trainer.grpo.learner_guard.Recovery, "train", train)
     both = {"good": GOLD, "first": "SELECT name FROM dog LIMIT 1"}
     with pytest.raises(TrainingReached):
@@ -378,7 +378,7 @@ def test_weights_that_reach_no_engine_start_the_engines_anew_as_often_as_allowed
         FakeServices.opened += 1
         yield FakeServices()
 
-    monkeypatch.setattr(trainer.run, "fine_tuned", fine_tuned)
+    monkeypatch.setattr("trainer.start.sft_stage.fine_tuned", fine_tuned)
     monkeypatch.setattr(trainer.grpo.learner_guard, "open_services", services)
     monkeypatch.setattr(trainer.run, "Training", EndlessTraining)
     with pytest.raises(WeightUpdateFailed, match="broadcast failed"):
@@ -408,7 +408,7 @@ def test_sigterm_where_nothing_can_be_saved_says_where_that_was(start, tmp_path,
             await asyncio.sleep(5)
         yield FakeServices()
 
-    monkeypatch.setattr(trainer.run, "fine_tuned", fine_tuned)
+    monkeypatch.setattr("trainer.start.sft_stage.fine_tuned", fine_tuned)
     monkeypatch.setattr(trainer.grpo.learner_guard, "open_services", services)
     monkeypatch.setattr(trainer.run, "Training", EndlessTraining)
     with pytest.raises(Terminated):
@@ -461,7 +461,7 @@ def test_wandb_follows_the_sft_stage_before_grpo(start, monkeypatch):
 
     remote = FakeWandb()
     monkeypatch.setattr(trainer.run, "open_wandb", lambda *_, folder, **__: WandbSink(remote, folder))
-    monkeypatch.setattr(trainer.run, "fine_tuned", report_once)
+    monkeypatch.setattr("trainer.start.sft_stage.fine_tuned", report_once)
     with pytest.raises(SftReached):
         start({"good": GOLD})
     assert [(row["sft_stage/step"], row["sft_stage/sft/loss"]) for row in remote.rows] == [(3, 0.5)]
@@ -485,7 +485,7 @@ def test_engines_that_have_never_started_are_not_started_again(start, tmp_path, 
         raise lost
         yield
 
-    monkeypatch.setattr(trainer.run, "fine_tuned", fine_tuned)
+    monkeypatch.setattr("trainer.start.sft_stage.fine_tuned", fine_tuned)
     monkeypatch.setattr(trainer.grpo.learner_guard, "open_services", services)
     with pytest.raises(type(lost), match=str(lost)):
         start({"good": GOLD}, "learner.max_restarts=2")
