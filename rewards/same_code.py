@@ -16,7 +16,7 @@ from conf.processes import ROOT
 
 VARIABLE = "QUORUM_CODE_DIGEST"
 PACKAGES = ("conf", "rewards", "rollout", "selection", "records", "trainer")
-"""The packages that actors import, directly or indirectly."""
+"""The packages that a training imports, directly or indirectly. Its caches are also named after their digest."""
 
 
 class OtherCode(QuorumError):

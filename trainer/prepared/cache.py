@@ -17,9 +17,9 @@ from functools import cache
 from pathlib import Path
 from typing import Any
 
-from conf.processes import ROOT
 from records.digests import digest_of
 from records.summary import engine_versions
+from rewards import same_code
 from rewards.carriers import SqlTask
 from rewards.sql.dialect import dialect_named
 from rewards.sql.files import on_server
@@ -30,7 +30,6 @@ logger = logging.getLogger(__name__)
 
 FOLDER = ".prepared"
 """In sft.cache. The dot keeps it from counting as a stage."""
-PACKAGES = ("conf", "rewards", "rollout", "trainer")
 LIBRARIES = ("sqlglot", "duckdb", "tokenizers", "transformers", "jinja2", "numpy", "torch")
 UNUSED_S = 30 * 24 * 3600
 """The file of other code is removed after so long without use."""
@@ -172,13 +171,20 @@ class PreparedCache:
                 self._file.unlink()
 
 
+def digest_database(dialect: str, database: str) -> str:
+    """Names the content of a database and of its glossary, on a server only roughly. Raises DatabaseUnreadable and
+    OSError.
+    """
+    glossary = file_beside(database)
+    stated = hashlib.sha256(glossary.read_bytes()).hexdigest() if glossary else ""
+    return dialect_named(dialect).content_key(database) + stated
+
+
 def _name_content(dialect: str, database: str) -> str | None:
     if on_server(database):
         return None
     try:
-        glossary = file_beside(database)
-        stated = hashlib.sha256(glossary.read_bytes()).hexdigest() if glossary else ""
-        return dialect_named(dialect).content_key(database) + stated
+        return digest_database(dialect, database)
     except (DatabaseUnreadable, OSError):
         return None
 
@@ -193,7 +199,5 @@ def _remove_unused(current: Path) -> None:
 
 @cache
 def name_code() -> str:
-    """A digest of the code that prepares questions. A version would not notice an edit in a checkout."""
-    sources = sorted(file for package in PACKAGES for file in (ROOT / package).rglob("*.py"))
-    code = hashlib.sha256(b"".join(file.read_bytes() for file in sources)).hexdigest()
-    return digest_of([code, engine_versions(LIBRARIES)])
+    """A digest of a training's code and its libraries. A version would not notice an edit in a checkout."""
+    return digest_of([same_code.digest(), engine_versions(LIBRARIES)])

@@ -1,26 +1,21 @@
 """Names the result of a search after its inputs, so that further seeds and the runs of a sweep search only once.
 
-The name covers what the search reads: questions, answers, the databases' content, the user's own queries and the
-settings. It does not cover the machine, on which a search that its time limit ends may get further.
+The name covers what the search reads: questions, answers, the databases' content, the user's own queries, the settings
+and the code. It does not cover the machine, on which a search that its time limit ends may get further.
 """
 
 import hashlib
 import json
 from collections.abc import Sequence
-from importlib.metadata import version
 from pathlib import Path
 
 from conf.schema.root import TrainConfig
-from rewards.answers.equality import RULE
 from rewards.carriers import SqlTask
-from rewards.sql.dialect import dialect_of
-from rewards.sql.glossary import file_beside
 from rollout.short.learned import seen_joins
 from selection.lookup import KnownQuestion
 from trainer.evaluation.evaluate import evaluation_reward
+from trainer.prepared.cache import digest_database, name_code
 
-RECIPE = 1
-"""Increase this when trainer/search finds other queries for the same inputs."""
 FOLDER = ".searches"
 """In sft.cache. The dot keeps it from counting as a stage."""
 
@@ -32,7 +27,7 @@ def locate_search(config: TrainConfig, asked: Sequence[SqlTask], known: Sequence
     def add(value: object) -> None:
         digest.update(json.dumps(value, sort_keys=True, default=repr).encode() + b"\n")
 
-    add([RECIPE, RULE, version("quorum-sql"), config.sft.search_minutes, config.evaluation.lookup])
+    add([name_code(), config.sft.search_minutes, config.evaluation.lookup])
     add(evaluation_reward(config.reward, "primary").execution.model_dump(mode="json"))
     add(sorted(map(repr, seen_joins(config.prompt.database))))
     add(list(known))
@@ -41,7 +36,6 @@ def locate_search(config: TrainConfig, asked: Sequence[SqlTask], known: Sequence
         database = task.databases[0]
         if database not in places:
             places[database] = len(places)
-            glossary = file_beside(database)
-            add([task.dialect, dialect_of(task).content_key(database), glossary and glossary.read_bytes()])
+            add([task.dialect, digest_database(task.dialect, database)])
         add([task.id, places[database], task.question, task.evidence, task.answer, task.denotation, task.ordered])
     return Path(config.sft.cache, FOLDER, f"{digest.hexdigest()[:20]}.jsonl")
