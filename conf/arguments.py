@@ -176,6 +176,7 @@ def _runs(to: ArgumentParser) -> None:
     compare.add_argument("runs", nargs="+", help="ids, folders, names or addresses")
     gc = verbs.add_parser("gc", help="delete checkpoints that nothing refers to, and rows without a folder")
     gc.add_argument("--yes", action="store_true", help="delete; without it the list is only shown")
+    gc.add_argument("--stages", action="store_true", help="also the SFT stages that no run needs")
 
 
 JOBS = {

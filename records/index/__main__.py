@@ -6,6 +6,7 @@ Examples:
   quorum runs compare RUN RUN
   quorum runs compare http://HEAD:8266/runs/mine quickstart
   quorum runs gc
+  quorum runs gc --stages
 """
 
 import argparse
@@ -20,7 +21,7 @@ from conf.arguments import parser
 from conf.buckets import bucket_key
 from conf.errors import QuorumError
 from conf.options import flat
-from conf.terminal import aligned, tell_errors, visible
+from conf.terminal import aligned, say, tell_errors, visible
 from conf.web.run_address import parse_service_address
 from records.bucket.addresses import open_run
 from records.bucket.reading import NotCopied, copy_index, copy_run, describe_absent
@@ -29,6 +30,7 @@ from records.digests import digest_of
 from records.index.collect import collect, garbage
 from records.index.own_row import digest_newest
 from records.index.ranking import ranking
+from records.index.stages import StageCollector, UnusedStage
 from records.run_folder import is_open
 from records.run_index import IndexUnusable, RunIndex, RunRow
 from records.versions import list_kept
@@ -174,13 +176,35 @@ def _describe_checkpoint(checkpoint: Path) -> str:
     return f"{checkpoint} (the start of {gone}, which is gone or was moved)" if gone else str(checkpoint)
 
 
+def _describe_stage(stage: UnusedStage) -> list[str]:
+    note = f"kept, because {stage.doubt}" if stage.doubt else f"the SFT stage of {', '.join(map(str, stage.users))}"
+    return [visible(f"{size / 2**20:8.1f} MiB  {folder} ({note})") for folder, size in stage.sizes.items()]
+
+
+def _tell_stages(stages: Sequence[UnusedStage]) -> None:
+    """On stderr, because stdout lists what --yes deletes."""
+    if stages:
+        advice = "; --stages adds them to what is deleted" if any(not stage.doubt for stage in stages) else ""
+        say(f"no run that was found needs these SFT stages{advice}:")
+    for stage in stages:
+        for line in _describe_stage(stage):
+            say(line)
+
+
 def _gc(index: RunIndex, arguments: argparse.Namespace) -> str:
     rows = index.rows()
     found = garbage(rows, [checkpoint for row in rows for checkpoint in list_kept(Path(row.folder))])
-    if not found.folders and not found.rows:
+    collector = StageCollector(rows, index.path.parent)
+    unused = collector.find()
+    stages = [stage for stage in unused if arguments.stages and not stage.doubt]
+    _tell_stages([stage for stage in unused if stage not in stages])
+    if not found.folders and not found.rows and not stages:
         return "nothing to delete\n"
     lines = [f"{size / 2**20:8.1f} MiB  {visible(_describe_checkpoint(folder))}" for folder, size in found.folders]
     lines += [f"         row  {visible(f'{row.id} {row.name}: {row.folder}')} is gone" for row in found.rows]
+    if arguments.yes:  # before the rows, which may be all that names a cache
+        stages = [stage for stage in stages if collector.delete(stage)]
+    lines += [line for stage in stages for line in _describe_stage(stage)]
     if arguments.yes:
         collect(found, index)
         lines.append("deleted")

@@ -70,7 +70,7 @@ def garbage(rows: Sequence[RunRow], spared: Iterable[Path] = ()) -> Garbage:
         loose = [folder for folder in whole if folder not in kept and folder.resolve() not in parents]
         # Left behind by a driver that was killed while it wrote.
         loose += sorted((run / CHECKPOINTS).glob(".step-*.writing"))
-        folders += [(folder, _bytes(folder)) for folder in loose]
+        folders += [(folder, count_bytes(folder)) for folder in loose]
     return Garbage(folders=tuple(folders), rows=tuple(row for row in rows if not Path(row.folder).is_dir()))
 
 
@@ -82,5 +82,5 @@ def collect(found: Garbage, index: RunIndex) -> None:
         index.forget([row.id for row in found.rows])
 
 
-def _bytes(folder: Path) -> int:
+def count_bytes(folder: Path) -> int:
     return sum(file.stat().st_size for file in folder.rglob("*") if file.is_file())

@@ -29,6 +29,7 @@ from records.report.health import describe_optimism
 from records.report.run_page import write_curve, write_report
 from records.run_folder import DROPPED, SFT_METRICS, RunFolder, has_rows
 from records.segments import Segment, write_segments
+from records.stage_marks import mark_model, mark_stage
 from records.summary import Status, engine_versions, summarise
 from records.weighed import read_weighed
 from rewards.carriers import SqlTask
@@ -50,14 +51,18 @@ logger = logging.getLogger(__name__)
 
 
 class RunRecord:
-    """The records of one run. Nothing is written before `begin`, so a run that is refused leaves the folder and its
-    earlier run unchanged.
+    """The records of one run. Nothing is written before `begin`. Of a run that `continues`, nothing is written before
+    `write_identity`, so a refusal leaves its earlier part unchanged.
     """
 
-    def __init__(self, config: TrainConfig, folder: RunFolder, resumed: Checkpoint | None) -> None:
+    def __init__(
+        self, config: TrainConfig, folder: RunFolder, resumed: Checkpoint | None, *, continues: bool = False
+    ) -> None:
         self._config = config
         self._folder = folder
         self._resumed = resumed
+        self._continues = continues
+        self._tasks = TaskSet(sft=(), train=(), heldout=())
         self._entry: Registration | None = None
         self._dropped: list[Dropped] = []
         self._dropped_before: list[Dropped] = []
@@ -66,17 +71,25 @@ class RunRecord:
         self._cut: list[CutPrompt] = []
         self._stage: BegunStage | None = None
         self._parent: Path | None = None
-        self._segments: Sequence[Segment] = ()
         self._databases: dict[str, str] = {}
         self._examples: tuple[SqlTask, ...] = ()
         """Questions for the command in the last lines, the preferred ones first."""
 
     @property
     def begun(self) -> bool:
+        """Whether the run is in its folder and in the run index."""
         return self._entry is not None
 
-    def begin(self, tasks: TaskSet) -> None:
-        """Writes the run to its folder and to the run index. Raises QuorumError."""
+    def begin(self, tasks: TaskSet, prompt: PromptConfig | None = None) -> None:
+        """`prompt` is the run's with what it has learned, such as a selector. Raises QuorumError."""
+        self._tasks = tasks
+        if prompt is not None:
+            self._config = self._config.model_copy(update={"prompt": prompt})
+        if not self._continues:  # there is nothing to go on from, and so nothing to lose
+            self._write_run(segments=())
+
+    def _write_run(self, segments: Sequence[Segment]) -> None:
+        tasks = self._tasks
         if self._resumed and (len(tasks.train) > MANY or any(map(has_own_database, tasks.train))):
             self._dropped_before = self._folder.dropped()
         if self._resumed is None and not has_rows(self._folder.path):
@@ -84,9 +97,11 @@ class RunRecord:
         if self._config.resume == "auto":
             self._folder.rewind(self._resumed.state.step if self._resumed else None)
         self._entry = Registration(self._config, self._folder.path, self._parent)
-        write_segments(self._folder.path, self._segments)
+        write_segments(self._folder.path, segments)
         if self._parent is not None:
             write_parent(self._folder.path, self._parent)
+        if self._config.model.type == "pretrained":
+            mark_model(Path(self._config.model.path), self._folder.path)
         if self._stage is not None:  # first: the earlier config.yaml may be all that names the stage
             self._stage.write(self._folder.path)
         self._folder.write_config(to_yaml(self._config))
@@ -97,20 +112,13 @@ class RunRecord:
             write_questions(self._folder.path, (task for task in own if task.source != GROWN))
         self._folder.write_dropped(self._dropped)
 
-    def keep_prompt(self, prompt: PromptConfig) -> None:
-        """Before `begin`: the prompt with the selector that the run has learned."""
-        self._config = self._config.model_copy(update={"prompt": prompt})
-
     def keep_parent(self, checkpoint: Path) -> None:
         """Before `begin`: the checkpoint of another run from which this one starts."""
         self._parent = checkpoint
 
-    def keep_segments(self, segments: Sequence[Segment]) -> None:
-        """Before `begin`: the parts of a resumed run, with the one that begins now."""
-        self._segments = segments
-
     def keep_stage(self, stage: BegunStage) -> None:
         """Writes which SFT stage the run has, once the run has begun."""
+        mark_stage(Path(self._config.sft.cache, stage.name), self._folder.path)
         self._stage = stage
         if self.begun:
             stage.write(self._folder.path)
@@ -164,12 +172,19 @@ class RunRecord:
         for sentence in data.cut_sentences(self._config.prompt.max_tokens, self._folder.path / CUT):
             report("schema_cut", "prompts", sentence)
 
-    def write_identity(self, identity: Identity, data: PreparedData) -> None:
-        """Writes the run's identity, and which prompts lack columns. Called when the data is ready."""
-        self._cut = [one for prompts in data.cut.values() for one in prompts]
-        self._databases = {prompt.task.id: prompt.task.db_id for prompt in data.heldout}
-        self._deferred = data.deferred
-        self._folder.write_cut(self._cut)
+    def write_identity(
+        self, identity: Identity, data: PreparedData | None = None, segments: Sequence[Segment] = ()
+    ) -> None:
+        """Writes the run's identity, and which prompts of `data` lack columns. Called when nothing can refuse the run
+        any more. `segments` are the parts of a resumed run, with the one that begins now. Raises QuorumError.
+        """
+        if not self.begun:
+            self._write_run(segments)
+        if data is not None:
+            self._cut = [one for prompts in data.cut.values() for one in prompts]
+            self._databases = {prompt.task.id: prompt.task.db_id for prompt in data.heldout}
+            self._deferred = data.deferred
+            self._folder.write_cut(self._cut)
         self._folder.write_identity(identity)
 
     def end(self, status: Status, cause: str | None, *, wall_s: float, pending: dict[str, float]) -> bool:

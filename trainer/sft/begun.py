@@ -17,11 +17,12 @@ from conf.schema.root import TrainConfig
 from records.digests import weights_digest
 from records.files import RecordsDamaged, write_atomically
 from records.identity import Fact, Facts, Identity, differences
+from records.stage_marks import BEGUN, CONTINUED, unfinished
 from rollout.tasks import TaskSet
-from trainer.sft.cache import CONTINUED, find_stage_name, stages, unfinished
+from trainer.sft.cache import find_stage_name, stages
 from trainer.sft.warmup_hash import warmup_hash
 
-FILE = "sft_stage.json"
+FILE = BEGUN
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)

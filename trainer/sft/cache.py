@@ -27,6 +27,7 @@ from conf.schema.rollout import SELECTED
 from conf.schema.root import TrainConfig
 from conf.schema.stages import SFT_IRRELEVANT
 from records.digests import weights_digest
+from records.stage_marks import unfinished as unfinished
 from rewards.answers.equality import RULE
 from rewards.sql.dialect import dialect_of
 from rewards.sql.glossary import file_beside
@@ -41,10 +42,6 @@ from trainer.sft.progress import keeps_base
 
 RECIPE = 12
 """Increase this when trainer/sft writes something else for the same settings."""
-
-CONTINUED = "-continued"
-"""Ends the name of a stage that was begun under one hash and finished under another. No other run takes it for its
-own."""
 
 _DROPPED, HISTORY = "dropped.json", "history.json"
 _OPTIONAL = ("keys", "comment", "table_comment")
@@ -178,11 +175,6 @@ def history_of(folder: Path) -> list[dict[str, Any]]:
 def _damaged(file: Path, error: Exception) -> QuorumError:
     reason = first_line(error, otherwise="it cannot be read")
     return QuorumError(f"{file} is damaged ({reason}): remove {file.parent} to make the SFT stage again")
-
-
-def unfinished(folder: Path) -> Path:
-    """Where the stage that will become `folder` keeps its checkpoints."""
-    return folder.parent / f".{folder.name.removesuffix(CONTINUED)}.unfinished"
 
 
 @contextmanager

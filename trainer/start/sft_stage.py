@@ -2,97 +2,84 @@
 
 import asyncio
 import logging
-import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
-from dataclasses import dataclass, field
 from functools import partial
 from pathlib import Path
 
 from conf.schema.root import TrainConfig
 from records.carried import carried_by_training
-from records.checkpoint import Checkpoint, CheckpointStore
 from records.identity import SFT_WEIGHTS
-from records.run_folder import RunFolder
-from records.sinks.console import RunConsole, StageEnd
-from records.sinks.wandb_sink import WandbSink
-from rollout.tasks import DataError, TaskSet
+from records.sinks.console import StageEnd
+from records.stage_marks import mark_stage
+from rollout.tasks import TaskSet
 from trainer.batch.pass_limit import PassTrial
 from trainer.evaluation.known_questions import build_lookup
 from trainer.pacing.pace import with_sft_minutes
 from trainer.plan.memory_advice import add_memory_advice, log_trial
-from trainer.preemption import Preemption
-from trainer.recording.run_record import RunRecord
-from trainer.resuming.saved_run import Saved
 from trainer.sft.begun import BegunStage, stage_name, stage_with
 from trainer.sft.cache import left_out
 from trainer.sft.progress import SftProgress
 from trainer.sft.record import SftRecord, StageRows, keep_policy
 from trainer.sft.task import fine_tuned
-from trainer.start.inputs import Inputs, with_sft
-from trainer.start.resources import RunResources
-from trainer.timing import StageClock
+from trainer.start.inputs import with_sft
+from trainer.start.launcher import Launcher
+from trainer.start.session import IN_SFT, Session
+from trainer.start.settings import Settled
 
 logger = logging.getLogger(__name__)
 
-IN_SFT = "in its SFT stage"
 FROM_CACHE = "taken from the cache"
 
 
-@dataclass(kw_only=True)
 class Tuning:
     """The SFT stage of one run, in one process."""
 
-    config: TrainConfig
-    folder: RunFolder
-    record: RunRecord
-    checkpoints: CheckpointStore
-    resumed: Checkpoint | None
-    before: Saved | None
-    """The inputs of the earlier part of a continued run."""
-    clock: StageClock
-    preemption: Preemption
-    sft_alone: bool
-    started: float
-    """time.monotonic() at the run's start. `run_alone` moves it back by the time of the stage's earlier parts."""
-    wandb: WandbSink | None = None
-    resources: RunResources = field(default_factory=RunResources)
+    def __init__(self, settled: Settled, session: Session, launcher: Launcher) -> None:
+        self.config, self.inputs = settled.config, settled.inputs
+        self.session = session
+        self.launcher = launcher
 
-    def skip(self) -> None:
-        """Says that there is nothing to imitate. Raises DataError if the run cannot do without."""
-        if self.sft_alone:
-            raise DataError("no question has SQL to imitate: `quorum train` learns from answers alone")
-        model = self.config.model
-        if model.type == "tiny" or model.random_weights:
-            raise DataError(
-                "no question has SQL to imitate, and this model has random weights: choose a pretrained one"
-            )
-        logger.info("no question has SQL to imitate, so there is no SFT stage")
-
-    def make_policy(self, tasks: TaskSet, inputs: Inputs, end: StageEnd) -> Path | None:
-        """The policy of the SFT stage: the one with which the run began, or a new one. None if the former is gone and
-        the checkpoint is enough. `end` is told if nothing was trained. Raises ResumeRefused, and the stage's errors.
+    def make_policy(self, tasks: TaskSet) -> Path | None:
+        """The policy from which GRPO starts: that of the stage, or the pretrained one if there is no stage. None if the
+        stage is gone and the checkpoint is enough. Raises ResumeRefused, and the stage's errors.
         """
-        config, before = self.config, self.before
+        session = self.session
+        if not self.config.sft.enabled or not tasks.sft:
+            return self.inputs.policy
+        try:
+            with session.console.stage("SFT") as end, session.clock.stage("sft"):
+                policy = self._find_or_train(tasks, end)
+        finally:  # the run's first wait lies in this stage
+            session.clock.add("sft", 0.0, -session.resources.waited_s)
+        if policy is not None:
+            session.record.leave_out(left_out(policy))
+        return policy
+
+    def _find_or_train(self, tasks: TaskSet, end: StageEnd) -> Path | None:
+        """The stage with which the run began, or a new one. `end` is told if nothing was trained."""
+        config, inputs, session = self.config, self.inputs, self.session
+        before = session.before
         weights = before.facts.get(SFT_WEIGHTS) if before else None
         found = stage_with(weights, Path(config.sft.cache)) if weights else None
         if found is not None:
+            mark_stage(found, session.folder.path)  # the run may have been moved
             end.outcome = FROM_CACHE
             return found
-        name, own = stage_name(config, tasks, self.folder.path, inputs.identity.facts)
-        if before is not None and (weights or not own) and before.without_stage(config, self.resumed):
+        name, own = stage_name(config, tasks, session.folder.path, inputs.identity.facts)
+        if before is not None and (weights or not own) and before.without_stage(config, session.resumed):
             end.outcome = "is not repeated: the checkpoint is enough"
             return None
-        self.record.keep_stage(BegunStage(name=name, facts=inputs.identity.facts))
-        rows = StageRows(self.folder.path)
-        with self.resources.for_sft(name, alone=False) as maker, self._in_sft_stage():
+        session.record.keep_stage(BegunStage(name=name, facts=inputs.identity.facts))
+        rows = StageRows(session.folder.path)
+        with session.resources.for_sft(name, alone=False) as maker, self._in_sft_stage():
             end.outcome = self._describe_source(name, maker)
             # After its name is known: another machine, with other minutes left, still finds the stage in the cache.
-            paced = with_sft_minutes(config, tasks, elapsed_s=self._elapsed_s)
-            policy = asyncio.run(fine_tuned(paced, tasks, self._with_trial(partial(self._report, rows)), name=name))
+            paced = with_sft_minutes(config, tasks, elapsed_s=session.elapsed_s)
+            policy = asyncio.run(self._fine_tune(paced, tasks, partial(self._report, rows), name))
         rows.end(policy)
-        if self.wandb is not None:
-            self.wandb.write_sft_stage()
+        if session.wandb is not None:
+            session.wandb.write_sft_stage()
         if rows.sentence:
             logger.info(rows.sentence)
         return policy
@@ -103,9 +90,13 @@ class Tuning:
             return f"taken from {maker}"
         return FROM_CACHE if (Path(self.config.sft.cache) / name).is_dir() else None
 
-    @property
-    def _elapsed_s(self) -> float:
-        return time.monotonic() - self.started - self.resources.waited_s
+    async def _fine_tune(
+        self, config: TrainConfig, tasks: TaskSet, record: Callable[[SftProgress], None], name: str
+    ) -> Path:
+        self.launcher.before_sft(config, name)
+        if self.session.sft_alone:  # its rows are the stage's progress, also that of a stage in the cache
+            return await fine_tuned(config, tasks, self._with_trial(record), name=name, whole=True)
+        return await fine_tuned(config, tasks, self._with_trial(record), name=name)
 
     def _with_trial(self, record: Callable[[SftProgress], None]) -> Callable[[SftProgress | PassTrial], None]:
         """Returns a receiver of the stage's messages, which logs its trial and gives its progress to `record`."""
@@ -120,41 +111,45 @@ class Tuning:
 
     def _report(self, rows: StageRows, progress: SftProgress) -> None:
         rows(progress)
-        if self.wandb is not None:
-            self.wandb.write_sft_stage()
+        if self.session.wandb is not None:
+            self.session.wandb.write_sft_stage()
 
     @contextmanager
     def _in_sft_stage(self) -> Iterator[None]:
         """If the block raises, the phase stays, so the end of the run can name it."""
-        before, self.preemption.phase = self.preemption.phase, IN_SFT
+        preemption = self.session.preemption
+        before, preemption.phase = preemption.phase, IN_SFT
         with add_memory_advice(self.config, "SFT"):
             yield
-        self.preemption.phase = before
+        preemption.phase = before
 
-    def run_alone(self, tasks: TaskSet, inputs: Inputs, record: SftRecord, console: RunConsole) -> Path:
+    def run_alone(self, tasks: TaskSet) -> Path:
         """Runs the SFT stage, and makes a checkpoint of the run with its policy. Returns the policy's folder."""
-        name, _ = stage_name(self.config, tasks, self.folder.path, inputs.identity.facts)
-        self.record.keep_stage(BegunStage(name=name, facts=inputs.identity.facts))
+        session, inputs = self.session, self.inputs
+        session.record.write_identity(inputs.identity)
+        record = SftRecord(session.folder.path, session.sinks, session.memory, seed=self.config.seed)
+        name, _ = stage_name(self.config, tasks, session.folder.path, inputs.identity.facts)
+        session.record.keep_stage(BegunStage(name=name, facts=inputs.identity.facts))
         try:
             with (
-                self.resources.for_sft(name, alone=True) as maker,
-                console.stage("SFT") as end,
-                self.clock.stage("sft"),
+                session.resources.for_sft(name, alone=True) as maker,
+                session.console.stage("SFT") as end,
+                session.clock.stage("sft"),
                 self._in_sft_stage(),
             ):
                 end.outcome = self._describe_source(name, maker)
-                policy = asyncio.run(fine_tuned(self.config, tasks, self._with_trial(record), name=name, whole=True))
+                policy = asyncio.run(self._fine_tune(self.config, tasks, record, name))
         finally:
-            if self.before is not None:  # only the stage knows how long its earlier parts took
-                earlier = max(0.0, record.seconds - self.clock.total["sft"])
-                self.clock.add("sft", 0.0, earlier)
-                self.started -= earlier
-        self.record.leave_out(left_out(policy))
+            if session.before is not None:  # only the stage knows how long its earlier parts took
+                earlier = max(0.0, record.seconds - session.clock.total["sft"])
+                session.clock.add("sft", 0.0, earlier)
+                session.started -= earlier
+        session.record.leave_out(left_out(policy))
         identity = with_sft(self.config, inputs, policy)
-        record.end(self.clock.take_step())
-        state = record.state(wall_s=self._elapsed_s)
+        record.end(session.clock.take_step())
+        state = record.state(wall_s=session.elapsed_s)
         keep = partial(
             keep_policy, policy, identity, carried_by_training(self.config), build_lookup(self.config, tasks)
         )
-        asyncio.run(self.checkpoints.save(state, keep))
+        asyncio.run(session.checkpoints.save(state, keep))
         return policy
