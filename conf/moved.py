@@ -52,7 +52,6 @@ MODULES = {
     "trainer.ending": "trainer.pacing.ending",
     "trainer.export": "operate.export",
     "trainer.function_releases": "trainer.resuming.function_releases",
-    "trainer.guard": "trainer.grpo.learner_guard",
     "trainer.hosts": "trainer.workers.hosts",
     "trainer.inputs": "trainer.start.inputs",
     "trainer.jobs": "operate.jobs",
@@ -105,6 +104,10 @@ NAMES: dict[str, dict[str, tuple[str, ...]]] = {
         "rewards.sql.keys": ("infer_keys",),
     },
     "trainer.carriers": {"rollout.carriers": ("ScoredGroup",), "trainer.batch.sequences": ("TrainingSequence",)},
+    "trainer.guard": {
+        "trainer.grpo.learner_guard": ("CAUSE_S", "CONSEQUENCES", "run_watched"),
+        "trainer.start.recovery": ("RECOVERABLE", "Recovery", "last_checkpoint"),
+    },
 }
 """Modules that were divided: the present modules, each with the names that it took."""
 

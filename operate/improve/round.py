@@ -83,7 +83,8 @@ def _without_advice() -> Iterator[None]:
         return not any(words in record.getMessage() for words in advice)
 
     with ExitStack() as added:
-        for logger in map(logging.getLogger, ("trainer.run", "trainer.recording.run_record", "trainer.grpo.training")):
+        advisers = ("trainer.start.session", "trainer.recording.run_record", "trainer.grpo.training")
+        for logger in map(logging.getLogger, advisers):
             logger.addFilter(is_shown)
             added.callback(logger.removeFilter, is_shown)
         yield

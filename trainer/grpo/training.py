@@ -58,7 +58,7 @@ from trainer.recording.step_metrics import MemoryWatch, ledger_row, outcome_metr
 from trainer.resuming.function_releases import list_function_releases
 from trainer.sft.record import link_policy
 from trainer.timing import StageClock, StepProfiler
-from trainer.workers.services import Services, start_ahead
+from trainer.workers.services import Services
 
 if TYPE_CHECKING:
     from selection.lookup import Lookup
@@ -88,6 +88,8 @@ class Training:
     """The known questions, with evaluation.lookup."""
     wandb: WandbSink | None = None
     """It is among `sinks`, and also takes completions."""
+    before_own_evaluation: Callable[[Path], None] = lambda policy: None
+    """Is told that the driver evaluates this policy without services, and that they will likely be needed next."""
     after_step: Callable[[], None] = lambda: None
 
     def __post_init__(self) -> None:
@@ -140,7 +142,7 @@ class Training:
         self._begun, self._start = True, policy.resolve()
         likely = replace(self.ending, evaluation_s=NATIVE_SHARE * QUESTION_S * len(self._evaluator.prompts))
         if self.resumed is None and likely.no_time_to_start(time.monotonic() - self.started, 0.0) is None:
-            start_ahead(config, policy, learner=True)
+            self.before_own_evaluation(policy)
         with ExecutorPool(config.reward.server.executors) as self._executors:
             tokens = config.rollout.group_size * (await self._evaluate(0))["eval/tokens_mean"]
             why = self.ending.no_time_to_start(time.monotonic() - self.started, tokens)

@@ -2,7 +2,7 @@
 
 Where ranks exchange nothing during their passes, they agree on a smaller limit, drop their gradients, and repeat the
 update. In ZeRO stage 3, and in stage 2 with several ranks, the others may be waiting in a collective operation. The
-error then goes to the driver, which restarts the learner with the smaller limit (trainer/grpo/learner_guard.py).
+error then goes to the driver, which restarts the learner with the smaller limit (trainer/start/recovery.py).
 """
 
 import math

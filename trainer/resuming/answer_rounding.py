@@ -18,13 +18,9 @@ _READERS_OF_0_8 = 3
 def infer_rounding_fact(saved: Identity | None) -> dict[str, Fact]:
     """That fact of a begun run, also if its release did not write it. None is a run without an identity."""
     if saved is not None and ROUNDING_FACT in saved.facts:
-        return select_rounding_fact(saved.facts)
+        return {ROUNDING_FACT: saved.facts[ROUNDING_FACT]}
     is_before_0_8 = saved is None or saved.readers < _READERS_OF_0_8
     return _make_fact("0.7.0" if is_before_0_8 else "0.8.0")
-
-
-def select_rounding_fact(facts: Facts) -> dict[str, Fact]:
-    return {name: fact for name, fact in facts.items() if name == ROUNDING_FACT}
 
 
 def pin_rounding(tasks: TaskSet, saved: Facts) -> tuple[TaskSet, dict[str, Fact]]:

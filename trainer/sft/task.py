@@ -46,7 +46,7 @@ from trainer.sft.process import Due, SftProcess, import_stage
 from trainer.sft.progress import LoweredLimit, SftProgress
 from trainer.workers.hosts import sft_resources
 from trainer.workers.kept_processes import find_kept
-from trainer.workers.services import Measured, open_measured, start_ahead
+from trainer.workers.services import Measured, open_measured
 
 logger = logging.getLogger(__name__)
 
@@ -98,9 +98,6 @@ async def fine_tuned(
     folder = Path(config.sft.cache) / name
     if folder.is_dir() and not whole:
         return folder.resolve()
-    model = config.model
-    if config.sft.evaluate and model.type == "pretrained" and not model.random_weights and not folder.is_dir():
-        start_ahead(config, Path(model.path), learner=False)
     if (kept := find_kept()) is not None:
         await kept.check_trainer()
     try:

@@ -6,7 +6,7 @@ Raises QuorumError for everything that rewards, engines and learner would refuse
 import logging
 import time
 from collections.abc import Callable, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from functools import partial
 from pathlib import Path
 
@@ -19,7 +19,7 @@ from conf.schema.rollout import NAMING
 from conf.schema.root import TrainConfig
 from conf.terminal import visible
 from records.carried import read_carried
-from records.identity import SFT_FACTS, Identity, identity_of, setting_facts, sft_facts
+from records.identity import SFT_FACTS, Facts, Identity, identity_of, setting_facts, sft_facts
 from records.sinks.console import RunConsole
 from rewards.answers.floor import answer_floor
 from rewards.builder import check_rewards
@@ -50,11 +50,11 @@ from trainer.plan.machine import check_data_memory, check_disk_early, check_gpu,
 from trainer.plan.movable import warn_of_stuck_weights
 from trainer.prepared.cache import reuse_whole
 from trainer.prepared.sample import SELECTOR_STEPS, Sample, choose_sample, read_sample, sample_for_selector
-from trainer.resuming.answer_rounding import pin_rounding, select_rounding_fact
+from trainer.resuming.answer_rounding import pin_rounding
 from trainer.resuming.function_releases import select_function_facts
 from trainer.resuming.inherited import read_inheritance, select_inherited
 from trainer.resuming.left_out import load_as_begun
-from trainer.resuming.model_commit import COMMIT_OF, find_begun_folder, find_commit
+from trainer.resuming.model_commit import find_begun_folder, find_commit
 from trainer.resuming.saved_run import Saved
 from trainer.sft.begun import read_begun_facts
 from trainer.sft.cache import check_writable, may_hold
@@ -80,6 +80,8 @@ class Inputs:
     sample: Sample | None = None
     """None: the start prepares all questions."""
     is_resumed: bool = False
+    pinned: Facts = field(default_factory=dict)
+    """The facts of `identity` that no setting or file shows: the choices that the run keeps from its beginning."""
 
 
 def load_inputs(config: TrainConfig, before: Saved | None) -> Inputs:
@@ -110,16 +112,23 @@ def load_inputs(config: TrainConfig, before: Saved | None) -> Inputs:
     inherited = read_inheritance(config) if begun is None else begun
     if inherited and sample is not None:
         sample = read_sample(inherited)
-    kept = select_function_facts(saved) | select_inherited(inherited)
-    if pinned := commit | rounding | kept | (sample.facts if sample else {}):
-        identity = replace(identity, facts=identity.facts | pinned)
+    pinned = commit | rounding | select_function_facts(saved) | select_inherited(inherited)
+    if sample is not None:
+        pinned |= sample.facts
+    identity = _add_facts(identity, pinned)
     if before is not None:
         identity = before.check_inputs(identity, tasks, config)
         if not before.whole:
             report("identity_unchecked", str(before.where), UNCHECKED.format(where=before.where))
     policy = policy and _for_workers(config, policy)
     return Inputs(
-        tasks=tasks, policy=policy, identity=identity, fetch_s=fetch_s, sample=sample, is_resumed=bool(before)
+        tasks=tasks,
+        policy=policy,
+        identity=identity,
+        fetch_s=fetch_s,
+        sample=sample,
+        is_resumed=bool(before),
+        pinned=pinned,
     )
 
 
@@ -243,7 +252,7 @@ def with_fitting_prompt(config: TrainConfig, inputs: Inputs) -> tuple[TrainConfi
 def _with_prompt_setting(config: TrainConfig, inputs: Inputs, name: str, value: object) -> tuple[TrainConfig, Inputs]:
     config = config.model_copy(update={"prompt": config.prompt.model_copy(update={name: value})})
     fact = {f"prompt.{name}": setting_facts(config)[f"prompt.{name}"]}
-    return config, replace(inputs, identity=replace(inputs.identity, facts=inputs.identity.facts | fact))
+    return config, replace(inputs, identity=_add_facts(inputs.identity, fact))
 
 
 def located(config: TrainConfig, inputs: Inputs) -> TrainConfig:
@@ -259,18 +268,17 @@ def with_sft(config: TrainConfig, inputs: Inputs, policy: Path | None, before: S
     which GRPO starts. If it is gone (None), the run keeps what `before` knows of it.
     """
     found = replace(identity_of(config, inputs.tasks, inputs.policy), reread=inputs.identity.reread)
-    commit = {name: fact for name, fact in inputs.identity.facts.items() if name.startswith(COMMIT_OF)}
-    found = replace(found, facts=found.facts | commit | select_function_facts(inputs.identity.facts))
-    found = replace(found, facts=found.facts | select_rounding_fact(inputs.identity.facts))
-    found = replace(found, facts=found.facts | select_inherited(inputs.identity.facts))
-    if inputs.sample is not None:
-        found = replace(found, facts=found.facts | inputs.sample.facts)
+    found = _add_facts(found, inputs.pinned)
     if not config.sft.enabled:
         return found
     if policy is not None:
-        return replace(found, facts=found.facts | sft_facts(policy))
+        return _add_facts(found, sft_facts(policy))
     known = before.facts if before else {}
-    return replace(found, facts=found.facts | {name: known[name] for name in SFT_FACTS if name in known})
+    return _add_facts(found, {name: known[name] for name in SFT_FACTS if name in known})
+
+
+def _add_facts(identity: Identity, facts: Facts) -> Identity:
+    return replace(identity, facts={**identity.facts, **facts})
 
 
 def _check_folder(config: TrainConfig, folder: Path) -> None:

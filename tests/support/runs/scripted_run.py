@@ -10,9 +10,9 @@ from types import SimpleNamespace
 import pytest
 from transformers import Qwen2Config
 
-import trainer.grpo.learner_guard
 import trainer.run
 import trainer.sft.task
+import trainer.start.recovery
 from conf.load import load
 from conf.schema.root import TrainConfig
 from rewards.client import RewardClient
@@ -91,9 +91,9 @@ def train(tmp_path, monkeypatch):
             await asyncio.gather(rewards.close(), verdicts.close())
 
     monkeypatch.setattr("trainer.start.launcher.local_ray", lambda cluster, metrics: contextlib.nullcontext())
-    monkeypatch.setattr(trainer.run, "check_inputs", lambda *_, sft_alone: None)
+    monkeypatch.setattr("trainer.start.settings.check_inputs", lambda *_, sft_alone: None)
     monkeypatch.setattr("trainer.start.sft_stage.fine_tuned", fine_tuned)
-    monkeypatch.setattr(trainer.grpo.learner_guard, "open_services", services)
+    monkeypatch.setattr(trainer.start.recovery, "open_services", services)
     monkeypatch.setattr(trainer.sft.task, "open_measured", services)
     monkeypatch.chdir(tmp_path)
 

@@ -228,7 +228,7 @@ def test_the_engine_of_ask_evaluates_and_services_start_only_for_grpo_that_is_wo
     monkeypatch.setattr("trainer.recording.run_record.write_report", str)
     Path("known").write_text(json.dumps({"question": "Number of dogs?", "sql": COUNT, "database": "pack.sqlite"}))
     with monkeypatch.context() as patched:
-        patched.setattr("trainer.grpo.learner_guard.open_services", lambda *_: pytest.fail("the services were started"))
+        patched.setattr("trainer.start.recovery.open_services", lambda *_: pytest.fail("the services were started"))
         run_natively(0.6, "pipeline.minutes=0.9")
         assert "GRPO makes no step: too few fit into pipeline.minutes=0.9" in capsys.readouterr().out
         run_natively(0.999)

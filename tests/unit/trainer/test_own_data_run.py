@@ -7,9 +7,9 @@ from pathlib import Path
 
 import pytest
 
-import trainer.grpo.learner_guard
 import trainer.run
 import trainer.sft.task
+import trainer.start.recovery
 from records.carried import read_carried
 from records.files import read_rows
 from records.heldout import SFT_HELDOUT, read_evaluations

@@ -19,8 +19,8 @@ import pytest
 import torch
 from safetensors.torch import load_file, save_file
 
-import trainer.grpo.learner_guard
 import trainer.run
+import trainer.start.recovery
 from conf.errors import QuorumError
 from conf.load import load
 from conf.own_files import read_command_line
@@ -50,7 +50,7 @@ GOLD = "SELECT name FROM dog"
 STEPS = 2
 
 
-TRAIN = trainer.grpo.learner_guard.Recovery.train
+TRAIN = trainer.start.recovery.Recovery.train
 
 
 class TrainingReached(QuorumError):
@@ -120,9 +120,7 @@ class Place:
         return str(refused.value)
 
 
-async def steps(
-    recovery: trainer.grpo.learner_guard.Recovery, training: Any, data: PreparedData, resumed: object
-) -> None:
+async def steps(recovery: trainer.start.recovery.Recovery, training: Any, data: PreparedData, resumed: object) -> None:
     """In place of services and training: two steps and their checkpoint."""
     if resumed is None:
         for step in range(1, STEPS + 1):
@@ -153,7 +151,7 @@ def in_place_of_services(place: Place, monkeypatch: pytest.MonkeyPatch) -> None:
     # It runs in a process of its own: tests/unit/trainer/learner/test_architectures.py.
     monkeypatch.setattr("trainer.start.inputs.check_policy", lambda config, policy: None)
     monkeypatch.setattr("trainer.start.sft_stage.fine_tuned", fine_tuned)
-    monkeypatch.setattr(trainer.grpo.learner_guard.Recovery, "train", steps)
+    monkeypatch.setattr(trainer.start.recovery.Recovery, "train", steps)
 
 
 ADAPTERS = "learner.lora.rank=4"
@@ -367,14 +365,14 @@ def never_fine_tuned(monkeypatch: pytest.MonkeyPatch) -> list[Path | None]:
     """Collects the policies from which the trainings start."""
     policies: list[Path | None] = []
 
-    async def train(recovery: trainer.grpo.learner_guard.Recovery, *_: object) -> None:
+    async def train(recovery: trainer.start.recovery.Recovery, *_: object) -> None:
         policies.append(recovery.policy)
         raise TrainingReached("engines")
 
     monkeypatch.setattr(
         "trainer.start.sft_stage.fine_tuned", lambda *_, **__: pytest.fail("the stage was trained again")
     )
-    monkeypatch.setattr(trainer.grpo.learner_guard.Recovery, "train", train)
+    monkeypatch.setattr(trainer.start.recovery.Recovery, "train", train)
     return policies
 
 
@@ -446,9 +444,9 @@ def test_a_run_does_not_go_on_by_itself_from_what_was_replaced_under_it(place, m
         FakeServices.opened += 1
         yield FakeServices()
 
-    monkeypatch.setattr(trainer.grpo.learner_guard.Recovery, "train", TRAIN)
-    monkeypatch.setattr(trainer.grpo.learner_guard, "open_services", services)
-    monkeypatch.setattr(trainer.run, "Training", EndlessTraining)
+    monkeypatch.setattr(trainer.start.recovery.Recovery, "train", TRAIN)
+    monkeypatch.setattr(trainer.start.recovery, "open_services", services)
+    monkeypatch.setattr("trainer.start.grpo_stage.Training", EndlessTraining)
     with pytest.raises(ResumeRefused, match="the content of the training databases was"):
         place.start("resume=auto", ADAPTERS, "learner.max_restarts=2")
     assert FakeServices.opened == 1
@@ -470,9 +468,9 @@ def test_an_sft_stage_that_is_gone_or_was_made_again_does_not_end_a_run_that_los
         opened.append(policy)
         yield Losing()
 
-    monkeypatch.setattr(trainer.grpo.learner_guard.Recovery, "train", TRAIN)
-    monkeypatch.setattr(trainer.grpo.learner_guard, "open_services", services)
-    monkeypatch.setattr(trainer.run, "Training", EndlessTraining)
+    monkeypatch.setattr(trainer.start.recovery.Recovery, "train", TRAIN)
+    monkeypatch.setattr(trainer.start.recovery, "open_services", services)
+    monkeypatch.setattr("trainer.start.grpo_stage.Training", EndlessTraining)
     with pytest.raises(WeightUpdateFailed):
         place.start("resume=auto", *WARM, "learner.max_restarts=2", f"algo.kl.coefficient={kl}")
     assert opened == [place.warm if kl else place.run / "checkpoints" / "step-000002" / "policy"] * 3
@@ -618,12 +616,12 @@ def prepared(place, monkeypatch) -> list[PreparedData]:
     seen: list[PreparedData] = []
 
     async def note(
-        recovery: trainer.grpo.learner_guard.Recovery, training: Any, data: PreparedData, resumed: object
+        recovery: trainer.start.recovery.Recovery, training: Any, data: PreparedData, resumed: object
     ) -> None:
         seen.append(data)
         await steps(recovery, training, data, resumed)
 
-    monkeypatch.setattr(trainer.grpo.learner_guard.Recovery, "train", note)
+    monkeypatch.setattr(trainer.start.recovery.Recovery, "train", note)
     shutil.rmtree(place.root / "runs")
     return seen
 

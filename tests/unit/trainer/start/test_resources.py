@@ -112,8 +112,8 @@ def test_a_run_without_engines_queues_again_if_other_jobs_hold_the_machines(trai
 
     healthy = Scripted.synchronise
     monkeypatch.setattr(Scripted, "synchronise", exhausted)
-    monkeypatch.setattr("trainer.run.RunResources", Cluster)
-    monkeypatch.setattr("trainer.grpo.learner_guard.run_watched", partial(run_watched, cause_s=0))
+    monkeypatch.setattr("trainer.start.session.RunResources", Cluster)
+    monkeypatch.setattr("trainer.start.recovery.run_watched", partial(run_watched, cause_s=0))
     with nullcontext() if displaced else pytest.raises(PoolExhausted):
         assert train({"answer": 9}, "pipeline.steps=2", "pipeline.probe=false", "run.name=run").version == 2
     kinds = [event["kind"] for event in read_rows(Path("runs/run/events.jsonl"))]

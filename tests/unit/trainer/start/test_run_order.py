@@ -15,8 +15,8 @@ from pathlib import Path
 import pytest
 from transformers import Qwen2Config
 
-import trainer.grpo.learner_guard
 import trainer.run
+import trainer.start.recovery
 from conf.errors import ConfigError, QuorumError, Terminated
 from conf.load import load
 from conf.schema.root import TrainConfig
@@ -106,7 +106,7 @@ REFUSED_AT_ONCE = {
 @pytest.mark.parametrize("fault", REFUSED_AT_ONCE)
 def test_what_can_be_known_at_once_starts_nothing_and_leaves_no_folder(start, tmp_path, monkeypatch, fault):
     monkeypatch.setattr("trainer.start.launcher.local_ray", lambda cluster, metrics: pytest.fail("Ray was started"))
-    monkeypatch.setattr(trainer.run, "checked", lambda *_: pytest.fail("the data was checked"))
+    monkeypatch.setattr("trainer.start.data_stages.checked", lambda *_: pytest.fail("the data was checked"))
     settings, said = REFUSED_AT_ONCE[fault]
     with pytest.raises(QuorumError, match=said):
         start({"good": GOLD}, *(setting.replace("PLACE", str(tmp_path)) for setting in settings))
@@ -152,7 +152,7 @@ def test_wandb_that_does_not_start_leaves_no_folder(start, tmp_path, monkeypatch
     def refuse(*_: object, **__: object) -> None:
         raise WandbUnavailable("log in with `wandb login`")
 
-    monkeypatch.setattr(trainer.run, "open_wandb", refuse)
+    monkeypatch.setattr("trainer.start.session.open_wandb", refuse)
     monkeypatch.setattr("trainer.start.launcher.local_ray", lambda cluster, metrics: pytest.fail("Ray was started"))
     with pytest.raises(WandbUnavailable):
         start({"good": GOLD})
@@ -205,7 +205,7 @@ def test_everything_that_was_left_out_is_written_with_its_reason(start, tmp_path
         raise TrainingReached("engines")
 
     monkeypatch.setattr("trainer.start.sft_stage.fine_tuned", fine_tuned)
-    monkeypatch.setattr(trainer.grpo.learner_guard.Recovery, "train", train)
+    monkeypatch.setattr(trainer.start.recovery.Recovery, "train", train)
     with pytest.raises(TrainingReached):
         start({"good": GOLD, "broken": "SELECT size FROM dog"})
     file = tmp_path / "runs" / "quickstart" / "dropped.jsonl"
@@ -234,7 +234,7 @@ def test_columns_that_prompts_leave_out_are_told_before_the_engines_start(start,
         raise TrainingReached("engines")
 
     monkeypatch.setattr("trainer.start.sft_stage.fine_tuned", fine_tuned)
-    monkeypatch.setattr(trainer.grpo.learner_guard.Recovery, "train", train)
+    monkeypatch.setattr(trainer.start.recovery.Recovery, "train", train)
     with pytest.raises(TrainingReached):  # a character is a token here: "dog(name, weight)" has no room for the height
         start({"shown": GOLD, "lost": "SELECT height FROM dog"}, "prompt.max_tokens=22", "logging.progress=plain")
     file = tmp_path / "runs" / "quickstart" / "cut_columns.jsonl"
@@ -302,7 +302,7 @@ def test_ctrl_c_ends_the_check_of_the_data_at_once(start, tmp_path, monkeypatch)
         ended.append("check")
         return tasks
 
-    monkeypatch.setattr(trainer.run, "checked", long_check)
+    monkeypatch.setattr("trainer.start.data_stages.checked", long_check)
     before = signal.signal(signal.SIGINT, signal.default_int_handler)
     try:
         with pytest.raises(KeyboardInterrupt):
@@ -323,7 +323,7 @@ def test_a_checkpoint_of_other_tasks_is_refused_before_the_engines_start(start, 
         return policy
 
     async def train(
-        recovery: trainer.grpo.learner_guard.Recovery, training: object, data: PreparedData, *_: object
+        recovery: trainer.start.recovery.Recovery, training: object, data: PreparedData, *_: object
     ) -> None:
         async def write(folder: Path) -> None:
             (folder / STREAM).write_text(json.dumps(data.stream.state_dict()))
@@ -334,7 +334,7 @@ def test_a_checkpoint_of_other_tasks_is_refused_before_the_engines_start(start, 
         raise TrainingReached("engines")
 
     monkeypatch.setattr("trainer.start.sft_stage.fine_tuned", fine_tuned)
-    monkeypatch.setattr(trainer.grpo.learner_guard.Recovery, "train", train)
+    monkeypatch.setattr(trainer.start.recovery.Recovery, "train", train)
     both = {"good": GOLD, "first": "SELECT name FROM dog LIMIT 1"}
     with pytest.raises(TrainingReached):
         start(both)
@@ -379,8 +379,8 @@ def test_weights_that_reach_no_engine_start_the_engines_anew_as_often_as_allowed
         yield FakeServices()
 
     monkeypatch.setattr("trainer.start.sft_stage.fine_tuned", fine_tuned)
-    monkeypatch.setattr(trainer.grpo.learner_guard, "open_services", services)
-    monkeypatch.setattr(trainer.run, "Training", EndlessTraining)
+    monkeypatch.setattr(trainer.start.recovery, "open_services", services)
+    monkeypatch.setattr("trainer.start.grpo_stage.Training", EndlessTraining)
     with pytest.raises(WeightUpdateFailed, match="broadcast failed"):
         start({"good": GOLD}, "learner.max_restarts=2")
     assert FakeServices.opened == 3
@@ -409,8 +409,8 @@ def test_sigterm_where_nothing_can_be_saved_says_where_that_was(start, tmp_path,
         yield FakeServices()
 
     monkeypatch.setattr("trainer.start.sft_stage.fine_tuned", fine_tuned)
-    monkeypatch.setattr(trainer.grpo.learner_guard, "open_services", services)
-    monkeypatch.setattr(trainer.run, "Training", EndlessTraining)
+    monkeypatch.setattr(trainer.start.recovery, "open_services", services)
+    monkeypatch.setattr("trainer.start.grpo_stage.Training", EndlessTraining)
     with pytest.raises(Terminated):
         start({"good": GOLD}, "learner.max_restarts=2")
     summary = json.loads((tmp_path / "runs" / "quickstart" / "summary.json").read_text())
@@ -448,7 +448,7 @@ class FakeWandb:
 
 def test_wandb_learns_that_a_run_has_failed(start, monkeypatch):
     remote = FakeWandb()
-    monkeypatch.setattr(trainer.run, "open_wandb", lambda *_, folder, **__: WandbSink(remote, folder))
+    monkeypatch.setattr("trainer.start.session.open_wandb", lambda *_, folder, **__: WandbSink(remote, folder))
     with pytest.raises(SftReached):
         start({"good": GOLD})
     assert remote.exit_codes == [1]
@@ -460,7 +460,7 @@ def test_wandb_follows_the_sft_stage_before_grpo(start, monkeypatch):
         raise SftReached
 
     remote = FakeWandb()
-    monkeypatch.setattr(trainer.run, "open_wandb", lambda *_, folder, **__: WandbSink(remote, folder))
+    monkeypatch.setattr("trainer.start.session.open_wandb", lambda *_, folder, **__: WandbSink(remote, folder))
     monkeypatch.setattr("trainer.start.sft_stage.fine_tuned", report_once)
     with pytest.raises(SftReached):
         start({"good": GOLD})
@@ -486,7 +486,7 @@ def test_engines_that_have_never_started_are_not_started_again(start, tmp_path, 
         yield
 
     monkeypatch.setattr("trainer.start.sft_stage.fine_tuned", fine_tuned)
-    monkeypatch.setattr(trainer.grpo.learner_guard, "open_services", services)
+    monkeypatch.setattr(trainer.start.recovery, "open_services", services)
     with pytest.raises(type(lost), match=str(lost)):
         start({"good": GOLD}, "learner.max_restarts=2")
     assert opened == [1]

@@ -1,0 +1,87 @@
+"""The stages of a run that work on its questions: the check, the search for queries, and the prompts.
+
+Each shows on the console, counts on the clock, and records what it leaves out. trainer/data.py and trainer/search do
+the work.
+"""
+
+import logging
+from pathlib import Path
+
+from conf.errors import DataError
+from conf.schema.root import TrainConfig
+from rollout.tasks import TaskSet
+from trainer.data import PreparedData, check_heldout, checked, rendered
+from trainer.prepared.searchable import can_search
+from trainer.resuming.inherited import find_inheritance, take_found_queries
+from trainer.resuming.left_out import omit_mended
+from trainer.search.stage import with_found_queries
+from trainer.start.session import Session
+from trainer.start.settings import Settled
+
+logger = logging.getLogger(__name__)
+
+
+def check_data(settled: Settled, session: Session) -> TaskSet:
+    """The tasks whose databases and gold queries can be used. This comes before the SFT stage, so that no broken query
+    is imitated. Raises DataError.
+    """
+    config, inputs, teaching = settled.config, settled.inputs, settled.teaching
+    inheritance = _find_new_inheritance(config, session)
+    if inheritance is not None and teaching.sft.enabled:
+        logger.info(f"there is no SFT stage, but the questions are prepared as in the run of {inheritance}")
+    with session.console.stage("checking the data"), session.clock.stage("check"):
+        tasks = checked(teaching, inputs.tasks, inputs.sample)
+    session.record.leave_out(tasks.dropped[len(inputs.tasks.dropped) :])
+    if tasks.train:  # rows of messages without golds are only imitated
+        check_heldout(config.evaluation, tasks.heldout)
+    if not can_search(teaching, tasks):
+        _check_lessons(config, tasks, sft_alone=session.sft_alone)
+    return tasks
+
+
+def search_queries(settled: Settled, tasks: TaskSet, session: Session) -> TaskSet:
+    """The tasks with queries for questions that have only an answer, where a run searches. Raises QuorumError."""
+    teaching, run = settled.teaching, session.folder.path
+    if not can_search(teaching, tasks):
+        return tasks
+    inheritance = _find_new_inheritance(settled.config, session)
+    is_inherited = inheritance is not None and take_found_queries(inheritance, run)
+    again = session.before is None and not is_inherited
+    with session.console.stage("searching for queries"), session.clock.stage("check"):
+        found = with_found_queries(teaching, tasks, run, again=again, cached=True)
+    _check_lessons(settled.config, found, sft_alone=session.sft_alone)
+    return found
+
+
+def render_prompts(settled: Settled, tasks: TaskSet, policy: Path | None, session: Session) -> PreparedData:
+    """The prompts, by the tokenizer of `policy`, or without one by that of the run's checkpoint. Raises QuorumError."""
+    teaching, resumed = settled.teaching, session.resumed
+    if policy is None:
+        assert resumed is not None  # only a run with a checkpoint goes on without its SFT stage
+        policy = resumed.policy
+    with session.console.stage("rendering the prompts"), session.clock.stage("render"):
+        data = rendered(teaching, tasks, policy)
+        if resumed is not None and not settled.inputs.identity.reread:  # with that, a run takes today's reading
+            if earlier := omit_mended(tasks, data, session.folder.dropped(), resumed):
+                data = rendered(teaching, earlier, policy)
+    session.record.leave_out(data.dropped[len(tasks.dropped) :])
+    session.record.say_what_is_cut(data)
+    if data.floors is not None:
+        logger.info(data.floors.sentence)
+    return data
+
+
+def _find_new_inheritance(config: TrainConfig, session: Session) -> Path | None:
+    """The folder with what a new run takes over from a damaged one."""
+    return find_inheritance(config) if session.before is None else None
+
+
+def _check_lessons(config: TrainConfig, tasks: TaskSet, *, sft_alone: bool) -> None:
+    """Says if the SFT stage has nothing to imitate. Raises DataError if the run cannot do without."""
+    if not config.sft.enabled or tasks.sft:
+        return
+    if sft_alone:
+        raise DataError("no question has SQL to imitate: `quorum train` learns from answers alone")
+    if config.model.type == "tiny" or config.model.random_weights:
+        raise DataError("no question has SQL to imitate, and this model has random weights: choose a pretrained one")
+    logger.info("no question has SQL to imitate, so there is no SFT stage")

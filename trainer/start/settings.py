@@ -1,0 +1,46 @@
+"""The first stage of a run: loads and checks its inputs, and fills in the settings that depend on them."""
+
+from collections.abc import Callable
+from dataclasses import dataclass
+from functools import partial
+
+from conf.schema.root import TrainConfig
+from trainer.plan.cluster import with_cluster_devices
+from trainer.plan.machine import with_choices, with_planned_cache
+from trainer.resuming.inherited import with_inherited_sft
+from trainer.start.inputs import Inputs, check_inputs, load_inputs, located, with_fitting_prompt, with_selector
+from trainer.start.learned_database import with_database
+from trainer.start.session import Session
+
+
+@dataclass(frozen=True, slots=True)
+class Settled:
+    """A run's settings, with what its model, machine and data decide, and the inputs that they name."""
+
+    config: TrainConfig
+    inputs: Inputs
+
+    @property
+    def teaching(self) -> TrainConfig:
+        """The settings by which the questions are prepared. They may have the SFT stage of a damaged run."""
+        return with_inherited_sft(self.config, self.inputs.identity.facts)
+
+
+def settle_settings(config: TrainConfig, session: Session, *, before_selector: Callable[[Settled], None]) -> Settled:
+    """Writes nothing to the run's folder. `before_selector` is called if a selector must be learned, which takes long.
+    Raises QuorumError.
+    """
+    inputs = load_inputs(config, session.before)
+    session.started += inputs.fetch_s
+    if session.before is None:
+        config, inputs = with_fitting_prompt(config, inputs)
+    config = with_cluster_devices(config)
+    config = with_choices(config, inputs.policy, None if session.sft_alone else inputs.tasks)
+    check_inputs(config, inputs, session.console, sft_alone=session.sft_alone)
+    config, inputs = with_database(config, inputs)
+    config = with_planned_cache(config, inputs.policy)
+    config = located(config, inputs)
+    if config.prompt.lacks_selector:
+        before_learning = partial(before_selector, Settled(config, inputs))
+        config, inputs = with_selector(config, inputs, session.console, before_learning)
+    return Settled(config, inputs)
