@@ -11,10 +11,11 @@ from pathlib import Path
 from pydantic import ValidationError
 
 from conf.errors import first_line
+from conf.reading import EARLIER_READING, current_reading
 from conf.schema.root import TrainConfig
 from records.checkpoint import MERGED, POLICY
 from records.files import RecordsDamaged, write_atomically
-from records.run_folder import CHECKPOINTS, CONFIG
+from records.run_folder import CHECKPOINTS, CONFIG, read_run_reading
 from records.run_settings import RunSettings, read_settings
 from rollout.prompt.template_files import write_trained_templates
 from selection.carried import RULES_VERSION
@@ -60,6 +61,7 @@ def carried_by_run(settings: RunSettings) -> Carried:
         "budget": settings.budget,
         "environment": settings.environment,
         "history": settings.history,
+        "reading": read_run_reading(settings.file.parent) or EARLIER_READING,
     }
     if settings.saved("evaluation.lookup"):
         values |= {"candidates": settings.candidates or CANDIDATES, "weights": SIGNALS}
@@ -69,6 +71,7 @@ def carried_by_run(settings: RunSettings) -> Carried:
 def carried_by_training(config: TrainConfig) -> Carried:
     """What the policies carry that are trained with `config`."""
     carried = carried_by_run(RunSettings(file=Path(CONFIG), values=config.model_dump(mode="json")))
+    carried = carried.model_copy(update={"reading": current_reading()})
     if carried.weights is None:
         return carried
     rules: dict[str, object] = {"checks_data": True, "rules_version": RULES_VERSION}
@@ -118,7 +121,10 @@ def find_checkpoint(folder: Path) -> Path:
 
 def _read_file(file: Path) -> Carried:
     try:
-        return Carried.model_validate_json(file.read_text(encoding="utf-8-sig"))
+        carried = Carried.model_validate_json(file.read_text(encoding="utf-8-sig"))
+        if "reading" in carried.model_fields_set:
+            return carried
+        return carried.model_copy(update={"reading": EARLIER_READING})
     except ValidationError as error:
         first = error.errors()[0]
         reason = ": ".join(filter(None, (".".join(map(str, first["loc"])), first["msg"])))

@@ -10,6 +10,7 @@ from collections.abc import Mapping
 from dataclasses import asdict, dataclass, field, replace
 from pathlib import Path
 
+from conf.reading import current_reading
 from conf.schema.data import Taught
 from conf.schema.root import TrainConfig
 from conf.schema.stages import SFT_IRRELEVANT
@@ -66,6 +67,7 @@ class Identity:
         """Writes identity.json by rename. It shows the files of a project by their place in it."""
         facts = {name: replace(one, shown=make_relative(one.shown, folder, ".")) for name, one in self.facts.items()}
         values = {"facts": {name: asdict(one) for name, one in facts.items()}, "readers": READERS}
+        values["reading"] = current_reading()
         write_atomically(folder / FILE, json.dumps(values, indent=1) + "\n")
 
 

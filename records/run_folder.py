@@ -9,7 +9,7 @@ import fcntl
 import json
 import time
 from collections.abc import Iterable, Iterator, Sequence
-from contextlib import ExitStack, contextmanager
+from contextlib import ExitStack, contextmanager, suppress
 from copy import deepcopy
 from dataclasses import dataclass
 from functools import lru_cache
@@ -25,13 +25,16 @@ from yaml import YAMLError
 
 from conf.errors import QuorumError, first_line
 from conf.moved import moved
+from conf.reading import EARLIER_READING, READING, Reading
 from records.events import EVENTS, EventFile
 from records.files import Json, RecordsDamaged, RowWriter, read_rows, rewind, write_atomically
 from records.heldout import METRICS as METRICS
 from records.heldout import SFT_HELDOUT
+from records.identity import FILE as IDENTITY
 from records.identity import Identity
 from records.metrics import Row
 from records.project_paths import find_project, follow_copy, make_absolute, make_yaml_relative
+from records.stage_marks import BEGUN
 from records.states import FILE as STATES
 from records.summary import RunSummary
 from rewards.acts import gold_reply
@@ -352,6 +355,14 @@ def read_dropped(run: Path) -> list[Dropped]:
         return TypeAdapter(list[Dropped]).validate_python(list(read_rows(file))) if file.is_file() else []
     except ValidationError as error:
         raise RecordsDamaged(f"{file} is damaged ({first_line(error, otherwise='')}): remove it") from error
+
+
+def read_run_reading(path: Path) -> Reading | None:
+    """The reading of tables with which a run began; None if it has written neither its identity nor its SFT stage."""
+    for name in (IDENTITY, BEGUN):
+        with suppress(OSError, ValueError, AttributeError):  # a resume reports a damaged file
+            return READING if json.loads((path / name).read_bytes()).get("reading") == READING else EARLIER_READING
+    return None
 
 
 def has_rows(path: Path) -> bool:

@@ -11,6 +11,7 @@ from pydantic import (
     model_serializer,
 )
 
+from conf.reading import READING, Reading
 from conf.schema.base import Section
 from conf.schema.data import Denotation, Observations
 from conf.schema.environment import EnvironmentConfig, PlainAnswer
@@ -58,6 +59,8 @@ class Carried(Section):
     """For a model with a look-up: its weights were fitted with the checks of what the columns hold, which then run."""
     rules_version: Annotated[int, Field(ge=1, le=RULES_VERSION)] = 1
     """For a model with a look-up: the rules of answering with which it was fitted, and which it keeps."""
+    reading: Reading = READING
+    """The release by whose rules it reads files of tables. A stored file that lacks it means 0.8.0."""
     tables: tuple[str, ...] = ()
     """For a model with a look-up and no prompt.database: the tables of the database that the look-up is about."""
 

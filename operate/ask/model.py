@@ -28,6 +28,7 @@ from records.bucket.addresses import is_run_on_service
 from records.carried import CARRIED, Carried, carried_by_run, find_checkpoint, find_run, read_carried
 from records.index.collect import checkpoints
 from records.model_folder import has_been_opened, model_folder, needs_download, whole_model
+from records.reading import adopt_reading
 from records.run_folder import CHECKPOINTS
 from records.trained_run import NotUsable, TrainedRun, trained_run
 from records.versions import ROUND, Version, current_version
@@ -184,13 +185,17 @@ def choose_source(named: str | None, *, has_database: bool) -> str:
 
 
 def open_named(arguments: Namespace, *, served: bool = False) -> AskedModel:
-    """The model of a command line (conf/arguments.py). Raises QuorumError."""
-    return open_model(
+    """The model of a command line (conf/arguments.py), whose reading of tables the process takes. Raises
+    QuorumError.
+    """
+    model = open_model(
         *(arguments.run, arguments.checkpoint, arguments.name),
         served=served,
         timeout=arguments.timeout,
         fallback=dict(arguments.fallback),
     )
+    adopt_reading(arguments.run, model.folder)
+    return model
 
 
 def open_version(project: Path, version: Version) -> AskedModel:

@@ -16,6 +16,7 @@ from pydantic import BaseModel, TypeAdapter, ValidationError
 
 from conf.errors import QuorumError
 from conf.processes import module_command
+from conf.reading import use_reading
 from conf.terminal import tell_errors
 from operate.ask.asker import QUESTIONS_AT_ONCE, Asker, Question, open_sampler
 from operate.ask.model import model_of_run
@@ -80,6 +81,7 @@ def _ask_in_process(request: _Request) -> list[Reply]:
 
 def _answer(request: _Request) -> list[Reply]:
     model, replies = model_of_run(trained_run(request.run, str(request.step))), list[Reply]()
+    use_reading(model.carried.reading)
     questions = [Question(text=text, database=place, evidence=evidence) for text, place, evidence in request.questions]
     with closing(Asker(model, open_sampler(model), VerifiedQuestions(None, None))) as asker:
 

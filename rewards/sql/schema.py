@@ -103,6 +103,8 @@ class Table:
     kind: Kind = "table"
     without_rowid: bool = False
     comment: str = ""
+    part_of: str = field(default="", repr=False)
+    """For one of several files with the same columns: the name of the table that has the rows of all."""
 
     @property
     def whole_keys(self) -> tuple[WholeKey, ...]:
@@ -122,6 +124,8 @@ class Table:
 class DatabaseSchema:
     tables: tuple[Table, ...]
     """In the order in which they were made, views after all others."""
+    parts: tuple[Table, ...] = field(default=(), repr=False)
+    """Views with the rows of one file of a united table. Queries can name them, and no model is offered them."""
 
     def require_tables(self, database: str) -> Self:
         """Raises DatabaseUnreadable for a schema without tables, about which no question can be asked."""

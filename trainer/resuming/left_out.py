@@ -9,6 +9,7 @@ from copy import deepcopy
 from dataclasses import replace
 from pathlib import Path
 
+from conf.reading import use_reading
 from conf.schema.root import TrainConfig
 from records.checkpoint import Checkpoint
 from records.digests import split_digest
@@ -20,6 +21,7 @@ from rollout.tasks import Dropped, TaskSet
 from rollout.tasks.missing_folders import keep_missing
 from rollout.tasks.stream import StreamMismatch
 from trainer.data import PreparedData, restore
+from trainer.resuming.reading import choose_reading
 from trainer.resuming.saved_run import Saved
 from trainer.sft.begun import read_stage_facts
 
@@ -28,8 +30,9 @@ _ONLY_OF_SFT = ("episode fails", "trace not exact", "trace too long")
 
 def load_as_begun(load: Callable[[], TaskSet], config: TrainConfig, before: Saved | None) -> TaskSet:
     """The tasks that `load` gives. For a run that has begun, folders and archives of tables stay unread if they were
-    then. Raises DataError, RecordsDamaged.
+    then. From here on, the process has the run's reading of tables. Raises DataError, RecordsDamaged.
     """
+    use_reading(choose_reading(config, has_rows=before is not None))
     run = Path(config.run.dir, config.run.name)
     facts = before.facts if before else read_stage_facts(config)
     dropped = read_dropped(run) if before or facts else []

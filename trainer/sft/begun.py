@@ -13,6 +13,7 @@ from pathlib import Path
 from pydantic import TypeAdapter, ValidationError
 
 from conf.errors import first_line
+from conf.reading import current_reading
 from conf.schema.root import TrainConfig
 from records.digests import weights_digest
 from records.files import RecordsDamaged, write_atomically
@@ -36,7 +37,7 @@ class BegunStage:
 
     def write(self, run: Path) -> None:
         """Writes sft_stage.json by rename."""
-        write_atomically(run / FILE, json.dumps(asdict(self), indent=1) + "\n")
+        write_atomically(run / FILE, json.dumps(asdict(self) | {"reading": current_reading()}, indent=1) + "\n")
 
 
 def stage_name(config: TrainConfig, tasks: TaskSet, run: Path, facts: Facts) -> tuple[str, bool]:

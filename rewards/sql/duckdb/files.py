@@ -19,6 +19,7 @@ from pathlib import Path
 import duckdb
 
 from conf.events import FILE_NOTES
+from conf.reading import READING, current_reading, reads_as_earlier
 from rewards.sql import files
 from rewards.sql.duckdb.settings import closed
 from rewards.sql.files import TABLE_SUFFIXES, Stamp, digest, is_table_set, make_own_folder
@@ -29,8 +30,10 @@ from rewards.tables.limits import FileUnreadable, check_size, settings_file
 
 READ_MIB = 512
 """Memory of a connection that reads a schema, and of one that loads a table, MiB."""
-READER_VERSION = 3
+READER_VERSION = 4
 """Raise it when rewards/tables reads a file in another way, so that tables are loaded again."""
+READING_MARK = f"/{READING}"
+"""Ends the content key of tables, except in the earlier reading, whose keys stored runs have."""
 _SHOWN_UNREAD = 10
 
 FileState = tuple[Stamp, Stamp | None]
@@ -68,13 +71,14 @@ def _companion(path: str) -> str:
 
 def content_key(database: str | Path) -> str:
     """A name for the content of a database and its log. For a CSV or Parquet file it includes the file's name, because
-    that is the table's name. Raises DatabaseUnreadable.
+    that is the table's name. Tables also have their reading in it. Raises DatabaseUnreadable.
     """
+    reading = "" if reads_as_earlier() else READING_MARK
     if is_table_set(database):
-        return f"tables-{_set_key(_locate_tables(database))}"
+        return f"tables-{_set_key(_locate_tables(database))}{reading}"
     path, (stamp, log) = _locate_file(database)
     if _is_table(path):
-        return f"table-{_table_key(path, (stamp, log))}-{Path(path).stem}"
+        return f"table-{_table_key(path, (stamp, log))}-{Path(path).stem}{reading}"
     return f"duckdb-{digest(path, stamp)}" + ("" if log is None else f"-wal-{digest(f'{path}.wal', log)}")
 
 
@@ -140,7 +144,7 @@ def _load_set(path: str) -> str:
 
 def _load_once(source: Path, content: tuple[object, ...], name: str, load: Callable[[Path], None]) -> str:
     """The DuckDB file `name` for this content. If there is none, `load` fills a folder as `load_file` does."""
-    key = repr((*content, duckdb.__version__, READER_VERSION))
+    key = repr((*content, duckdb.__version__, READER_VERSION, current_reading()))
     target = make_own_folder("tables") / blake2b(key.encode(), digest_size=16).hexdigest() / f"{name}.duckdb"
     told = target.with_suffix(".json")
     if not (target.is_file() and told.is_file()):
