@@ -15,6 +15,7 @@ from trainer.prepared.searchable import can_search
 from trainer.resuming.inherited import find_inheritance, take_found_queries
 from trainer.resuming.left_out import omit_mended
 from trainer.search.stage import with_found_queries
+from trainer.sft.begun import read_begun_facts
 from trainer.start.session import Session
 from trainer.start.settings import Settled
 
@@ -46,7 +47,9 @@ def search_queries(settled: Settled, tasks: TaskSet, session: Session) -> TaskSe
         return tasks
     inheritance = _find_new_inheritance(settled.config, session)
     is_inherited = inheritance is not None and take_found_queries(inheritance, run)
-    again = session.before is None and not is_inherited
+    # A run that was stopped in its SFT stage has no rows yet, and a second search may find other queries.
+    has_begun = session.before is not None or read_begun_facts(settled.config, settled.inputs.identity) is not None
+    again = not has_begun and not is_inherited
     with session.console.stage("searching for queries"), session.clock.stage("check"):
         found = with_found_queries(teaching, tasks, run, again=again, cached=True)
     _check_lessons(settled.config, found, sft_alone=session.sft_alone)
