@@ -16,7 +16,7 @@ from records.bucket.source import Source, Stamp
 from records.bucket.store import Bucket, BucketFailed, stays_inside
 from records.checkpoint import MANIFEST, STATE, Manifest, read_as
 from records.files import write_atomically
-from records.run_folder import CHECKPOINTS
+from records.run_folder import CHECKPOINTS, METRICS
 from records.run_index import RUN_ID, RunRow
 
 ROW = ".index.json"
@@ -50,7 +50,7 @@ def download_records(
     source: Source, folder: Path, *, only: Callable[[str], bool] = is_record, extend: bool = False
 ) -> None:
     """Everything but the checkpoints, or `only` some of it. With `extend`, rows are appended to the copies of the row
-    files, where these have only grown.
+    files, where these have only grown. Files that `only` refuses stay, such as a report that was made of the copy.
     """
     there = {name: stamp for name, stamp in source.files().items() if is_record(name)}
     (folder / CHECKPOINTS).mkdir(parents=True, exist_ok=True)
@@ -68,8 +68,10 @@ def download_records(
             file.unlink(missing_ok=True)  # its run has removed it meanwhile
         else:
             os.utime(file, (stamp[1], stamp[1]))
-    for name in set(records_in(folder)) - there.keys():
-        (folder / name).unlink(missing_ok=True)
+    for name in filter(only, set(records_in(folder)) - there.keys()):
+        is_placeholder = extend and name == METRICS and not (folder / name).stat().st_size  # of following.py
+        if not is_placeholder:
+            (folder / name).unlink(missing_ok=True)
 
 
 def is_copy(file: Path, stamp: Stamp) -> bool:

@@ -1,11 +1,12 @@
 """The objects of a bucket, through pyarrow's file system. Credentials come from where AWS's tools look for them."""
 
+import io
 import os
 import shutil
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from pathlib import Path, PurePosixPath
-from typing import BinaryIO
+from typing import TYPE_CHECKING, BinaryIO
 
 from conf.buckets import endpoint
 from conf.errors import QuorumError, first_line
@@ -13,8 +14,13 @@ from conf.output import replace_file
 from conf.web.address import keep_from_proxy
 from records.bucket.source import OVERLAP_BYTES, Stamp
 
+if TYPE_CHECKING:
+    from pyarrow import NativeFile
+
 CHUNK_BYTES = 8 * 2**20
 CONNECT_S, SILENCE_S = 10.0, 60.0
+READS = 5
+"""How often an object is read that is replaced meanwhile."""
 
 
 class BucketFailed(QuorumError):
@@ -61,29 +67,34 @@ class Bucket:
 
     def read(self, name: str) -> bytes | None:
         """None if there is no such object."""
-        with self._asking(name), suppress(FileNotFoundError), self._input(name) as stream:
-            return bytes(stream.read())
+        with self._asking(name), suppress(FileNotFoundError):
+            content = io.BytesIO()
+            self._copy(name, content)
+            return content.getvalue()
         return None
 
     def download(self, name: str, file: Path) -> None:
         """Replaces `file` by rename."""
         with self._asking(name):
             file.parent.mkdir(parents=True, exist_ok=True)
-            with self._input(name) as stream, replace_file(file) as target:
-                shutil.copyfileobj(stream, target, CHUNK_BYTES)
+            with replace_file(file) as target:
+                self._copy(name, target)
 
     def extend(self, name: str, file: Path) -> bool:
         """Appends what the object has beyond `file`, if it has the end of `file` at the same place."""
-        with self._asking(name), self._files.open_input_file(self._path(name)) as stream, file.open("r+b") as copy:
+        with self._asking(name), self._open(name) as stream, file.open("r+b") as copy:
             start = copy.seek(max(0, file.stat().st_size - OVERLAP_BYTES))
             end = copy.read()
             if stream.size() <= copy.tell():
                 return False
             stream.seek(start)
-            if stream.read(len(end)) != end:
-                return False
-            shutil.copyfileobj(stream, copy, CHUNK_BYTES)
-        return True
+            has_grown = False
+            try:
+                has_grown = stream.read(len(end)) == end and self._copy_rest(name, stream, copy)
+            finally:
+                if not has_grown:
+                    copy.truncate(start + len(end))
+        return has_grown
 
     def write(self, name: str, content: bytes | BinaryIO) -> None:
         with self._asking(name), self._files.open_output_stream(self._path(name), compression=None) as stream:
@@ -103,9 +114,36 @@ class Bucket:
         with self._asking(name), suppress(FileNotFoundError):
             self._files.delete_dir(self._path(name))
 
-    def _input(self, name: str) -> BinaryIO:
-        stream: BinaryIO = self._files.open_input_stream(self._path(name), compression=None)
-        return stream
+    def _open(self, name: str) -> "NativeFile":
+        return self._files.open_input_file(self._path(name))
+
+    def _copy(self, name: str, target: BinaryIO) -> None:
+        for _ in range(READS):
+            with self._open(name) as stream:
+                if self._copy_rest(name, stream, target):
+                    return
+            target.seek(0)
+            target.truncate()
+        raise OSError("it changes whenever it is read")
+
+    def _copy_rest(self, name: str, stream: "NativeFile", target: BinaryIO) -> bool:
+        """Returns False if the object was replaced after `stream` was opened, so that the copy may be wrong.
+
+        pyarrow asks for an object's size first, and then for ranges of whatever has its name by then. So it cuts a
+        longer object, pads a shorter one, and mixes the chunks of two, all without an error.
+        """
+        try:
+            shutil.copyfileobj(stream, target, CHUNK_BYTES)
+        except OSError:
+            with self._open(name) as now:
+                if _is_same_version(stream, now):
+                    raise
+            return False
+        with self._open(name) as now:
+            if name.endswith(".jsonl") and now.size() > stream.size():  # rows may come faster than they are fetched
+                return True
+            is_one_request = now.size() == stream.size() <= CHUNK_BYTES
+            return is_one_request or _is_same_version(stream, now)
 
     def _path(self, name: str) -> str:
         return f"{self.key}/{name}" if name else self.key
@@ -117,6 +155,10 @@ class Bucket:
         except (OSError, ValueError) as error:
             reason = first_line(error, otherwise=type(error).__name__)
             raise BucketFailed(f"s3://{self._path(name)} cannot be used: {reason}") from error
+
+
+def _is_same_version(one: "NativeFile", other: "NativeFile") -> bool:
+    return bool(one.size() == other.size() and one.metadata().get("ETag") == other.metadata().get("ETag"))
 
 
 def stays_inside(name: str) -> bool:

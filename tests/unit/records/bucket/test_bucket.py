@@ -28,9 +28,10 @@ from measure.hosts.s3 import BUCKET, NoServer, loopback_server
 from operate.ask.databases import name_databases
 from operate.jobs.settings import KINDS, prepare
 from operate.jobs.sweep import list_compare_commands, prepare_sweep
-from records.bucket import following, lease, upload
+from records.bucket import following, lease, store, upload
+from records.bucket.bucket_run import BucketRun
 from records.bucket.download import whole_checkpoints
-from records.bucket.reading import NotCopied
+from records.bucket.reading import NotCopied, copy_records
 from records.bucket.store import Bucket, BucketFailed
 from records.checkpoint import CheckpointStore, RunState
 from records.index.register import Registration
@@ -250,6 +251,19 @@ def test_a_client_follows_and_lists_a_run(runs, capsys, monkeypatch):
         trained_run(Path(f"s3://{runs}/typo"))
 
 
+def test_an_update_of_a_copy_leaves_what_its_readers_have_written(runs, monkeypatch):
+    train(configure(runs), 1)
+    run = BucketRun(f"{runs}/one")
+    run.remove("metrics.jsonl")  # `following` then makes an empty one
+    monkeypatch.setattr(sys, "argv", ["report", run.address])
+    assert report_command.main() == 0
+    run.remove("ledger.jsonl")
+    before = {file.name for file in run.copy.iterdir()}
+    copy_records(run, samples=True)  # as that command's own thread does, and any `quorum watch`
+    assert {"report.html", "metrics.jsonl"} <= before
+    assert before - {file.name for file in run.copy.iterdir()} == {"ledger.jsonl"}
+
+
 def test_a_growing_object_extends_its_copy_and_another_one_does_not(runs, tmp_path):
     bucket, copy = Bucket(runs), tmp_path / "copy"
     copy.write_bytes(b"a" * 9000)
@@ -257,6 +271,58 @@ def test_a_growing_object_extends_its_copy_and_another_one_does_not(runs, tmp_pa
         bucket.write("rows.jsonl", content)
         assert bucket.extend("rows.jsonl", copy) == extends
         assert copy.read_bytes() == (content if extends else b"a" * 9000)
+
+
+@pytest.fixture
+def replace_while_read(monkeypatch):
+    """Another writer acts once, between the request for an object's size and that for its content."""
+    copy, pending = shutil.copyfileobj, []
+
+    def copy_late(stream, target, length):
+        target.write(stream.read(length) if stream.size() > length else b"")
+        if pending:
+            pending.pop()()
+        copy(stream, target, length)
+
+    monkeypatch.setattr(shutil, "copyfileobj", copy_late)
+    return pending.append
+
+
+@pytest.mark.parametrize(("before", "after"), [(9, 10), (10, 9)])
+def test_a_lease_that_is_renewed_while_it_is_read_is_not_damaged(runs, replace_while_read, before, after):
+    bucket, held = Bucket(runs), lease.Lease(writer="w", host="h", renewals=before, running=True)
+    held.write(bucket)
+    replace_while_read(lambda: replace(held, renewals=after).write(bucket))
+    assert lease.read_lease(bucket) == replace(held, renewals=after)
+
+
+@pytest.mark.parametrize("new", [b"b" * 20, b"b" * 21, b"b" * 12, b""])
+def test_a_download_has_one_version_of_an_object(runs, replace_while_read, tmp_path, monkeypatch, new):
+    monkeypatch.setattr(store, "CHUNK_BYTES", 8)
+    bucket = Bucket(runs)
+    bucket.write("weights", b"a" * 20)
+    replace_while_read(lambda: bucket.write("weights", new))
+    bucket.download("weights", tmp_path / "copy")
+    assert (tmp_path / "copy").read_bytes() == new
+
+
+def test_an_object_that_is_removed_while_it_is_read_is_absent(runs, replace_while_read):
+    bucket = Bucket(runs)
+    bucket.write("state.json", b"{}")
+    replace_while_read(lambda: bucket.remove("state.json"))
+    assert bucket.read("state.json") is None
+
+
+@pytest.mark.parametrize(("new", "expected"), [(b"1\n2\n3\n4\n", b"1\n2\n3\n"), (b"1\n2\n", b"1\n")])
+def test_rows_extend_a_copy_while_they_grow_and_not_while_they_are_rewound(
+    runs, replace_while_read, tmp_path, new, expected
+):
+    bucket, copy = Bucket(runs), tmp_path / "copy"
+    copy.write_bytes(b"1\n")
+    bucket.write("rows.jsonl", b"1\n2\n3\n")
+    replace_while_read(lambda: bucket.write("rows.jsonl", new))
+    assert bucket.extend("rows.jsonl", copy) == (expected != b"1\n")
+    assert copy.read_bytes() == expected
 
 
 def test_a_missing_bucket_a_wrong_key_and_a_dead_server_get_one_sentence(runs, monkeypatch):
