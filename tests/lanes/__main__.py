@@ -11,7 +11,7 @@ import signal
 import sys
 import time
 from collections import Counter
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from pathlib import Path
 
 import psutil
@@ -19,6 +19,7 @@ import pytest
 
 from tests.lanes.affected import NoSuchRevision, find_affected, list_changes
 from tests.lanes.parts import EXTRA_PARTS, LOGS, PARTS, RELEASES, ROOT, list_files_after_quick, list_jobs
+from tests.lanes.progress import REASONS
 from tests.lanes.runner import Ended, run_jobs
 
 LANE_BYTES = 10 * 2**30
@@ -62,12 +63,29 @@ def merge_durations(logs: Path) -> list[list[str]]:
     return rows
 
 
-def conclude(ended: Sequence[Ended], rows: Sequence[Sequence[str]], seconds: float, *, filtered: bool) -> int:
+def read_reasons(logs: Path) -> dict[str, str]:
+    """Why each test, or the import of a file, has failed first."""
+    reasons: dict[str, str] = {}
+    for file in sorted(logs.glob(f"*{REASONS}")):
+        for line in file.read_text(encoding="utf-8").splitlines():
+            test, _, reason = line.partition("\t")
+            reasons.setdefault(test, reason)
+    return reasons
+
+
+def conclude(
+    ended: Sequence[Ended],
+    rows: Sequence[Sequence[str]],
+    seconds: float,
+    *,
+    filtered: bool,
+    reasons: Mapping[str, str] | None = None,
+) -> int:
     """Prints the slowest files, and the result of every job and of all tests. Returns the exit code."""
     passed = {one.job.name: has_passed(one, filtered=filtered) for one in ended}
     lines = [f"{taken:6.0f} s  {file}" for file, taken in sum_by_file(rows).most_common(SLOWEST_FILES)]
     lines += [f"{one.job.name:20}{one.seconds:6.0f} s  {'ok' if passed[one.job.name] else 'FAILED'}" for one in ended]
-    lines += [f"FAILED {test}" for _, _, outcome, test in rows if outcome == "failed"]
+    lines += [f"FAILED {test} - {reason}" for test, reason in (reasons or {}).items()]
     counts = ", ".join(f"{count} {outcome}" for outcome, count in Counter(row[2] for row in rows).most_common())
     failed = [name for name, good in passed.items() if not good]
     if not rows and any(one.job.tests for one in ended):
@@ -114,7 +132,7 @@ def main(arguments: list[str]) -> int:
         return 130
     finally:
         rows = merge_durations(LOGS)
-    code = conclude(ended, rows, time.monotonic() - begun, filtered=bool(options))
+    code = conclude(ended, rows, time.monotonic() - begun, filtered=bool(options), reasons=read_reasons(LOGS))
     if parts == ["quick"]:
         sys.stdout.write("These were the quick tests. `make test-full` runs the full suite, and `.ci/run` all of CI.\n")
     return code

@@ -1,9 +1,14 @@
-"""A plugin of pytest that shows a failure when it happens, and writes the duration of every test to a file."""
+"""A plugin of pytest that shows a failure when it happens, and writes the duration of every test to a file.
+
+A file beside it gets the reason of each failure, for the summary of all jobs.
+"""
 
 import os
 from pathlib import Path
 
 import pytest
+
+REASONS = ".reasons"
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
@@ -31,6 +36,7 @@ class Progress:
     def pytest_collectreport(self, report: pytest.CollectReport) -> None:
         if report.failed:
             self._show(f"ERROR {report.nodeid}", report.longreprtext)
+            self._keep_reason(report)
 
     def pytest_runtest_logreport(self, report: pytest.TestReport) -> None:
         self._seconds += report.duration
@@ -38,10 +44,18 @@ class Progress:
             self._outcome = report.outcome
         if report.failed:
             self._show(f"FAILED {report.nodeid} ({report.when})", report.longreprtext)
+            self._keep_reason(report)
 
     def pytest_runtest_logfinish(self, nodeid: str) -> None:
         with self._file.open("a", encoding="utf-8", errors="backslashreplace") as file:
             file.write(f"{self._seconds:.2f}\t{_cpu_seconds() - self._cpu_before:.2f}\t{self._outcome}\t{nodeid}\n")
+
+    def _keep_reason(self, report: pytest.TestReport | pytest.CollectReport) -> None:
+        """The place of the error that ended the test, and the first line of its message."""
+        lines = str(getattr(report.longrepr, "reprcrash", None) or "").splitlines()
+        reason = lines[0] if lines else report.longreprtext.rpartition("\n")[2]
+        with self._file.with_suffix(REASONS).open("a", encoding="utf-8", errors="backslashreplace") as file:
+            file.write(f"{report.nodeid}\t{reason[:400]}\n")
 
     def _show(self, title: str, report: str) -> None:
         """The error's own lines and its place. pytest prints the whole traceback at its end."""

@@ -8,7 +8,7 @@ import pytest
 
 from conf import PACKAGES
 from tests.lanes import parts
-from tests.lanes.__main__ import conclude, merge_durations
+from tests.lanes.__main__ import conclude, merge_durations, read_reasons
 from tests.lanes.affected import NoSuchRevision, find_affected, list_changes
 from tests.lanes.parts import PARTS, ROOT, Job, deal_files, list_files_after_quick, list_jobs
 from tests.lanes.quick import QUICK
@@ -124,6 +124,19 @@ def test_a_failure_is_shown_before_the_next_test_and_every_duration_is_kept(tmp_
     assert found["test_two.py::test_long"] >= ("passed", 1.0)
     assert (tmp_path / "durations.tsv").read_text().splitlines()[1:] == ["\t".join(row) for row in rows]
     assert merge_durations(tmp_path) == rows
+
+
+def test_the_summary_says_why_a_test_has_failed(tmp_path, monkeypatch, capsys):
+    write(tmp_path, {"test_a.py": "def test_bad():\n    raise OSError('no\\nmore')\n", "test_b.py": "import absent"})
+    monkeypatch.setenv("PYTHONPATH", str(ROOT))
+    monkeypatch.setenv("PYTEST_DISABLE_PLUGIN_AUTOLOAD", "1")
+    options = ["--continue-on-collection-errors", "-p", "tests.lanes.progress", "--durations-file=job.tsv"]
+    subprocess.run([sys.executable, "-m", "pytest", *options], cwd=tmp_path, capture_output=True)
+    conclude([], merge_durations(tmp_path), 1.0, filtered=False, reasons=read_reasons(tmp_path))
+    assert [line for line in capsys.readouterr().out.splitlines() if line.startswith("FAILED")] == [
+        "FAILED test_b.py - E   ModuleNotFoundError: No module named 'absent'",
+        f"FAILED test_a.py::test_bad - {tmp_path}/test_a.py:2: OSError: no",
+    ]
 
 
 def product(name: str) -> str:
