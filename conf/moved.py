@@ -47,7 +47,6 @@ MODULES = {
     "trainer.assembly": "trainer.grpo.assembly",
     "trainer.bucket": "trainer.recording.bucket",
     "trainer.changes": "trainer.resuming.changed_settings",
-    "trainer.deferred": "trainer.prepared.deferred",
     "trainer.earlier_readers": "trainer.resuming.earlier_readers",
     "trainer.ending": "trainer.pacing.ending",
     "trainer.export": "operate.export",
@@ -65,7 +64,6 @@ MODULES = {
     "trainer.out_of_memory": "trainer.plan.memory_advice",
     "trainer.pace": "trainer.pacing.pace",
     "trainer.parent": "trainer.start.parent_checkpoint",
-    "trainer.preparer": "trainer.prepared.preparer",
     "trainer.published_rate": "trainer.checks.published_rate",
     "trainer.registry": "records.index",
     "trainer.replay": "operate.replay",
@@ -104,9 +102,17 @@ NAMES: dict[str, dict[str, tuple[str, ...]]] = {
         "rewards.sql.keys": ("infer_keys",),
     },
     "trainer.carriers": {"rollout.carriers": ("ScoredGroup",), "trainer.batch.sequences": ("TrainingSequence",)},
+    "trainer.deferred": {
+        "trainer.prepared.by_scripts": ("choose_prepared",),
+        "trainer.prepared.deferred": ("SUBSTITUTES_TRIED", "DeferredPrompts", "Prepare", "defer_checks"),
+    },
     "trainer.guard": {
         "trainer.grpo.learner_guard": ("CAUSE_S", "CONSEQUENCES", "run_watched"),
         "trainer.start.recovery": ("RECOVERABLE", "Recovery", "last_checkpoint"),
+    },
+    "trainer.preparer": {
+        "trainer.prepared.preparer": ("FITTING_IN_A_ROW", "QuestionPreparer"),
+        "trainer.sft.gold_tokens": ("GoldTokens",),
     },
 }
 """Modules that were divided: the present modules, each with the names that it took."""

@@ -25,18 +25,18 @@ from rollout.prompt.cut import CutPrompt, cut_prompts, cut_sentence
 from rollout.tasks import DataError, Dropped, Stream, StreamDamaged, TaskSet, build_stream, mix_weights
 from rollout.tasks.carriers import Trace
 from rollout.tasks.check import Checked, describe_empty
-from rollout.tasks.empty_databases import drop_empty_databases
 from rollout.tasks.records import evenly_spaced
 from trainer.checks.allowed_responses import check_responses
 from trainer.evaluation.evaluate import evaluation_reward
 from trainer.prepared.deferred import DeferredPrompts, defer_checks
-from trainer.prepared.gold_checks import check_tasks
-from trainer.prepared.preparer import GoldTokens, QuestionPreparer
+from trainer.prepared.gold_checks import check_tasks, drop_unjudged
+from trainer.prepared.preparer import QuestionPreparer
 from trainer.prepared.prompts import PromptMaker
-from trainer.prepared.sample import Sample
+from trainer.prepared.sample import BY_SCRIPTS, Sample
 from trainer.resuming.earlier_readers import TRAINING_FACTS, adapt_stream
 from trainer.sft.arms import taught
 from trainer.sft.episodes import add_episodes
+from trainer.sft.gold_tokens import GoldTokens
 from trainer.sft.plain_answers import plain_answers as plain_answers
 from trainer.sft.share import divide_questions
 from trainer.sft.teacher_scripts import take_teacher_calls
@@ -111,9 +111,10 @@ def checked(config: TrainConfig, tasks: TaskSet, sample: Sample | None = None) -
             shown = _check([learned[task.id] for task in tasks.sft if task.id in learned], config, rule, pool)
         else:
             train = shown = _check(tuple(learned.values()), config, config.reward, pool)
-        train = _drop_unjudged(train, config, pool)
-        if tasks.listed and _lacks_a_source(tasks.train, train):  # only all tasks can tell whether any remains
-            return checked(config, given)
+        train = drop_unjudged(train, config, pool)
+        if tasks.listed and _lacks_a_source(tasks.train, train):
+            # Only more tasks can tell whether any remains: all of them, as far as their scripts can soon be opened.
+            return checked(config, given, BY_SCRIPTS)
         heldout = _check(tasks.heldout, config, evaluation_reward(config.reward, config.evaluation.instances), pool)
         good = {task.id: task for task in shown.tasks}
         answers = plain_answers([good[task.id] for task in imitated if task.id in good], config, pool)
@@ -174,7 +175,7 @@ def rendered(config: TrainConfig, tasks: TaskSet, policy: Path) -> PreparedData:
     heldout, heldout_too_long = _render_heldout(config, tasks, maker)
     golds = GoldTokens(config, tasks, maker.tokenizer, maker.tokenizer.eos_token_id)
     golds.add_checked(train)
-    preparer = QuestionPreparer(config, maker, golds) if tasks.unchecked else None
+    preparer = QuestionPreparer(config, maker, golds.add_drawn) if tasks.unchecked else None
     unchecked = tasks.unchecked
     if preparer is not None and tasks.listed:
         maker.check_unrendered((*unchecked, *tasks.heldout, *tasks.unasked))
@@ -249,12 +250,6 @@ def _same_golds(first: RewardConfig, second: RewardConfig) -> bool:
 
 def _check(tasks: Sequence[SqlTask], config: TrainConfig, reward: RewardConfig, pool: ExecutorPool) -> Checked:
     return check_tasks(tasks, reward, pool, config.prompt.example_values)
-
-
-def _drop_unjudged(train: Checked, config: TrainConfig, pool: ExecutorPool) -> Checked:
-    if config.pipeline.empty_databases == "keep":
-        return train
-    return drop_empty_databases(train, pool=pool, reward=config.reward)
 
 
 def _in_plain_form(tasks: Sequence[SqlTask], answers: Mapping[str, Trace]) -> tuple[SqlTask, ...]:

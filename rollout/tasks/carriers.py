@@ -104,7 +104,7 @@ class TaskSet:
     unchecked: tuple[SqlTask, ...] = ()
     """Further training tasks, each of which a run checks when it draws it (trainer/prepared/deferred.py)."""
     listed: tuple[SqlTask, ...] = ()
-    """If `train` is a sample of questions about shared databases: all training tasks, in the source's order."""
+    """If `train` is a sample (trainer/prepared/sample.py): all training tasks, in the source's order."""
     unasked: tuple[SqlTask, ...] = ()
     """Further held-out tasks, which no evaluation asks. They are checked while GRPO runs."""
 

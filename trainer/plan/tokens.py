@@ -14,7 +14,7 @@ from rollout.tasks.by_database import ByDatabaseStream
 from rollout.tasks.check import check_prompts
 from rollout.tasks.records import evenly_spaced
 from trainer.plan.minutes import Tokens
-from trainer.prepared.deferred import choose_prepared
+from trainer.prepared.by_scripts import choose_prepared
 from trainer.sft.order import portion_size, step_count
 from trainer.sft.share import divide_questions
 

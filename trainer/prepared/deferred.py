@@ -9,7 +9,6 @@ import logging
 import random
 from collections import defaultdict
 from collections.abc import Callable, Mapping, Sequence
-from dataclasses import replace
 
 from conf.schema.root import TrainConfig
 from rewards.carriers import SqlTask
@@ -19,8 +18,8 @@ from rollout.prompt.cut import CutPrompt, cut_prompts
 from rollout.prompt.messages import TemplateUnfit
 from rollout.prompt.tokens import ControlTokenInData
 from rollout.tasks import Dropped, TaskSet
-from rollout.tasks.own_databases import OPENED_AT_START, limit_own_databases
-from trainer.prepared.sample import SFT_ROWS_PER_CPU_MINUTE, Sample, take_sample
+from trainer.prepared.by_scripts import choose_prepared
+from trainer.prepared.sample import Sample, take_sample
 
 logger = logging.getLogger(__name__)
 
@@ -31,51 +30,20 @@ Prepare = Callable[[SqlTask], tuple[Prompt | None, Sequence[Dropped]]]
 
 
 def defer_checks(config: TrainConfig, tasks: TaskSet, sample: Sample | None = None) -> TaskSet:
-    """Like `take_sample`, or without a `sample` like `choose_prepared`, and says what is left for later."""
-    chosen = take_sample(tasks, sample, config.evaluation.tasks) if sample else choose_prepared(config, tasks)
+    """The tasks that the start prepares: those of `sample`, or all. Says what is left for later."""
+    if sample is None:
+        return tasks
+    if sample.by_scripts:
+        chosen, when, is_limited = choose_prepared(config, tasks), "when GRPO draws them", True
+    else:
+        chosen, when = take_sample(tasks, sample, config.evaluation.tasks), "while GRPO runs"
+        is_limited = (sample.sft_rows or len(tasks.sft)) < len(tasks.sft)
     train, sft = chosen.train, chosen.sft
-    if chosen.unchecked and sample:
-        logger.info(
-            f"{len(train):,} of {len(tasks.train):,} training questions are checked now, and the others while GRPO runs"
-        )
-    elif chosen.unchecked:
-        logger.info(
-            f"{len(train):,} of {len(tasks.train):,} training questions are checked now. The others have databases of "
-            "their own, and each is checked when GRPO draws it"
-        )
-    is_limited = sample is None or (sample.sft_rows or len(tasks.sft)) < len(tasks.sft)
+    if chosen.unchecked:
+        logger.info(f"{len(train):,} of {len(tasks.train):,} training questions are checked now, and the others {when}")
     if config.sft.enabled and is_limited and len(sft) < len(tasks.sft):
         logger.info(f"SFT takes {len(sft):,} of {len(tasks.sft):,} questions, to suit its steps or its time limit")
     return chosen
-
-
-def choose_prepared(config: TrainConfig, tasks: TaskSet) -> TaskSet:
-    """The tasks that the start must prepare, if rows have their own scripts. The other training tasks are
-    `unchecked`.
-    """
-    train = limit_own_databases(tasks.train, OPENED_AT_START)
-    sampled = {task.id for task in train}
-    unchecked = tuple(task for task in tasks.train if task.id not in sampled)
-    # With the sampled training tasks, whose gold queries GRPO may imitate in the form that SFT gives them.
-    shown = sampled | {task.id for task in limit_own_databases(tasks.sft, _count_sft_rows(config))}
-    sft = tuple(task for task in tasks.sft if task.id in shown)
-    asked = config.evaluation.tasks
-    # Twice as many, because some will be left out.
-    heldout = limit_own_databases(tasks.heldout, max(2 * asked, OPENED_AT_START) if asked else None)
-    return replace(tasks, sft=sft, train=train, heldout=heldout, unchecked=unchecked)
-
-
-def _count_sft_rows(config: TrainConfig) -> int | None:
-    """The rows that the SFT stage can use; None: all."""
-    sft = config.sft
-    if not sft.enabled or config.writes_plans:
-        return OPENED_AT_START
-    limits = []
-    if sft.epochs is None:
-        limits.append(sft.steps * sft.batch_size)
-    if config.sft_minutes is not None and config.cluster.accelerator == "cpu":
-        limits.append(round(config.sft_minutes * SFT_ROWS_PER_CPU_MINUTE))
-    return max(OPENED_AT_START, min(limits)) if limits else None
 
 
 class DeferredPrompts:

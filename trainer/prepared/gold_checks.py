@@ -6,11 +6,13 @@ from functools import partial
 from typing import Any
 
 from conf.schema.reward import RewardConfig
+from conf.schema.root import TrainConfig
 from rewards.carriers import SqlTask
 from rewards.sql.executor import ExecutorPool
 from rollout.prompt.schema import SchemaReader
 from rollout.tasks.carriers import Dropped
 from rollout.tasks.check import Checked, GoldVerdict, collect_verdicts, judge_tasks
+from rollout.tasks.empty_databases import drop_empty_databases
 from trainer.prepared.cache import reuse
 
 LASTING = frozenset({"gold fails", "gold disagrees"})
@@ -30,6 +32,17 @@ def check_with(judge: Judge, tasks: Sequence[SqlTask], reward: RewardConfig, exa
     settings = ["golds", name_rule(reward), example_values]
     rows = reuse(settings, tasks, lambda asked: map(asdict, judge(asked)), lasts=_lasts)
     return collect_verdicts(tasks, list(map(_read_verdict, rows)))
+
+
+def drop_unjudged(
+    checked: Checked, config: TrainConfig, pool: ExecutorPool, known: dict[tuple[str, ...], bool] | None = None
+) -> Checked:
+    """The checked training tasks without those that pipeline.empty_databases leaves out. `known` remembers for further
+    calls which databases are empty.
+    """
+    if config.pipeline.empty_databases == "keep":
+        return checked
+    return drop_empty_databases(checked, pool=pool, reward=config.reward, known=known)
 
 
 def name_rule(reward: RewardConfig) -> object:

@@ -24,13 +24,15 @@ from rewards.sql.executor import ExecutorPool
 from rollout.prompt.schema import SchemaReader
 from rollout.tasks.carriers import Dropped
 from rollout.tasks.check import Checked, GoldVerdict, judge_tasks
-from rollout.tasks.empty_databases import drop_empty_databases
-from trainer.prepared.gold_checks import check_with
+from rollout.tasks.own_databases import limit_own_databases
+from trainer.prepared.gold_checks import check_with, drop_unjudged
 
 logger = logging.getLogger(__name__)
 
 TOGETHER = 200
 """Tasks in one message to the process."""
+MOST_SCRIPTS = 5000
+"""Of each split, the rows of only so many scripts are checked, since each leaves a database in TMPDIR."""
 END_S = 2.0
 """How long that process may take to end by itself."""
 _PROCESS_LOST = (OSError, EOFError, pickle.UnpicklingError)
@@ -47,8 +49,9 @@ class LateCheck:
         heldout_reward: RewardConfig | None = None,
     ) -> None:
         """`tasks` are for training. `heldout_reward` judges `heldout`, if the run's own reward does not."""
-        self._config, self.tasks = config, tasks
-        self._heldout, self._heldout_reward = heldout, heldout_reward or config.reward
+        self._config, self.tasks = config, limit_own_databases(tasks, MOST_SCRIPTS)
+        self._heldout = limit_own_databases(heldout, MOST_SCRIPTS)
+        self._heldout_reward = heldout_reward or config.reward
         self.checked = 0
         """How many of the training tasks are done. The held-out ones come before them."""
         self.dropped: list[Dropped] = []
@@ -91,9 +94,7 @@ class LateCheck:
                     self.dropped += self._check(part, self._heldout_reward, pool).dropped
                 while self.checked < len(self.tasks) and not self._closed:
                     part = self.tasks[self.checked : self.checked + TOGETHER]
-                    found = self._check(part, config.reward, pool)
-                    if config.pipeline.empty_databases != "keep":
-                        found = drop_empty_databases(found, pool=pool, reward=config.reward, known=self._is_empty)
+                    found = drop_unjudged(self._check(part, config.reward, pool), config, pool, self._is_empty)
                     self.dropped += found.dropped
                     self.empty += [task.id for task in found.tasks if task.id in found.empty and task.has_gold]
                     self.checked += len(part)

@@ -15,6 +15,7 @@ from rollout.prompt.dialog import DialogRenderer
 from rollout.prompt.tokenizer import open_tokenizer, tokenizer_files
 from rollout.tasks.carriers import Dropped
 from rollout.tasks.check import check_prompts
+from rollout.tasks.own_databases import has_own_database
 from trainer.prepared.cache import reuse
 
 _KEPT = tuple(field.name for field in fields(Prompt) if field.name not in ("task", "learned"))
@@ -38,10 +39,11 @@ class PromptMaker:
 
     def check_unrendered(self, tasks: Sequence[SqlTask]) -> None:
         """Raises what `make_prompts` would, if the chat template or the tokenizer refuses the text of a task or the
-        description of its database.
+        description of its database. The script of a row is not run for that.
         """
         self.renderer.check_texts(tasks)
-        examples = list({task.databases[0]: task for task in tasks if not task.messages}.values())
+        shared = (task for task in tasks if not task.messages and not has_own_database(task))
+        examples = list({task.databases[0]: task for task in shared}.values())
         verdicts = reuse([*self._settings, "schemas"], examples, partial(map, self.renderer.accepts_schema))
         refused = {task.databases[0] for task, accepted in zip(examples, verdicts, strict=True) if not accepted}
         # A prompt may show only a part of its schema, so each must be tried.

@@ -1,7 +1,7 @@
 """Chooses the questions that the start of a run prepares, if the run has many.
 
-The choice decides which questions the stream has, and which ones SFT imitates. So it is a fact of the run's identity,
-and a run that began without it goes on preparing all questions at its start.
+The sample limits both the questions and the scripts of rows that the start opens. It decides which questions the stream
+has, and which ones SFT imitates. So it is a fact of the run's identity, and a begun run keeps its own.
 """
 
 from collections import defaultdict
@@ -15,18 +15,19 @@ from records.identity import Fact, Facts
 from rewards.carriers import SqlTask
 from rewards.sql.dialect import dialect_of
 from rewards.sql.glossary import stated
-from rewards.sql.schema import DatabaseSchema
 from rollout.shape import ShapeUnknown, shape_of
 from rollout.tasks import TaskSet
 from rollout.tasks.check import check_databases
-from rollout.tasks.own_databases import has_own_database
+from rollout.tasks.own_databases import OPENED_AT_START, has_own_database
 from rollout.tasks.records import evenly_spaced
 
 FACT = "the questions that the start prepares for SFT"
 MANY = 1000
-"""A run with more training questions prepares a sample."""
+"""A run with more training questions prepares a sample. So does one with more than OPENED_AT_START scripts."""
 TRAINING_SAMPLE = 64
 """Questions of each source: enough for the probe, and for the estimate whether GRPO can teach."""
+FLOORS_SAMPLE = 500
+"""The same where some tasks need no query. The floors of agents are estimated from them."""
 SFT_ROWS_PER_CPU_MINUTE = 100
 """Rows that an SFT stage with a time limit gets on a CPU: about what two cores train the 135M model on. A faster
 machine makes several passes over them."""
@@ -39,7 +40,7 @@ SELECTOR_QUESTIONS, SELECTOR_DATABASES = 2000, 200
 """The most from which a selector learns."""
 SELECTOR_STEPS = 750
 """With more, a selector learns so few questions by heart, and is worse on other databases."""
-_ALL = "all"
+_ALL, _NO_SAMPLE = "all", "no sample"
 
 
 @dataclass(frozen=True, slots=True)
@@ -48,32 +49,62 @@ class Sample:
 
     sft_rows: int | None
     """The most questions that SFT gets; None: all."""
+    by_scripts: bool = False
+    """True only in BY_SCRIPTS."""
 
-    @property
-    def facts(self) -> dict[str, Fact]:
-        value = _ALL if self.sft_rows is None else str(self.sft_rows)
-        return {FACT: Fact(value, value, "start another run")}
+
+BY_SCRIPTS = Sample(None, by_scripts=True)
+"""The choice of trainer/prepared/by_scripts.py."""
 
 
 def choose_sample(config: TrainConfig, tasks: TaskSet, policy: Path | None = None) -> Sample | None:
-    """For a new run. None if it has few questions, or needs all of them at once: for a tokenizer, a look-up, the turns
-    of conversations or the floors of agents. Rows with their own scripts have their own rule (deferred.py).
-    `policy` is the model's folder, if that is not its path.
-    """
-    is_plain = config.environment.type == "none" and not isinstance(config.data, Taught)
-    needs_all = config.model.type != "pretrained" or config.evaluation.lookup or not is_plain
-    if needs_all or len(tasks.train) <= MANY:
+    """For a new run. None: the start prepares all questions. `policy` is the model's folder, if not its path."""
+    has_turns = isinstance(config.data, Taught) or any(task.dialog for task in tasks.train)
+    if has_turns or config.evaluation.lookup:  # a turn is prepared with its conversation, and a look-up holds them all
         return None
-    if any(task.dialog or not task.needs_query or has_own_database(task) for task in tasks.train):
-        return None
-    return Sample(_count_sft_rows(config, policy))
+    # A new tokenizer and the floors of agents are better from all questions. That is not worth a wait for scripts.
+    is_agent = config.environment.type != "none" or not all(task.needs_query for task in tasks.train)
+    prefers_all = config.model.type != "pretrained" or is_agent
+    if has_many_scripts(tasks) or (len(tasks.train) > MANY and not prefers_all):
+        return Sample(_count_sft_rows(config, policy))
+    return None
 
 
-def read_sample(facts: Facts) -> Sample | None:
+def has_many_scripts(tasks: TaskSet) -> bool:
+    """Whether the rows of some split bring more scripts than the start can soon open."""
+    splits = (tasks.train, tasks.sft, tasks.heldout)
+    scripts = ({task.databases[0] for task in split if has_own_database(task)} for split in splits)
+    return max(map(len, scripts)) > OPENED_AT_START
+
+
+def name_sample(sample: Sample | None, tasks: TaskSet) -> dict[str, Fact]:
+    """The facts from which `read_sample` gets this choice again."""
+    if sample == _infer_sample(tasks):
+        return {}
+    if sample is None:
+        value = _NO_SAMPLE
+    else:
+        value = _ALL if sample.sft_rows is None else str(sample.sft_rows)
+    return {FACT: Fact(value, value, "start another run")}
+
+
+def select_sample_fact(facts: Facts) -> dict[str, Fact]:
+    return {FACT: facts[FACT]} if FACT in facts else {}
+
+
+def read_sample(facts: Facts, tasks: TaskSet) -> Sample | None:
     """For a run that has begun with these facts."""
     if FACT not in facts:
+        return _infer_sample(tasks)
+    value = facts[FACT].value
+    if value == _NO_SAMPLE:
         return None
-    return Sample(None if facts[FACT].value == _ALL else int(facts[FACT].value))
+    return Sample(None if value == _ALL else int(value))
+
+
+def _infer_sample(tasks: TaskSet) -> Sample | None:
+    """The choice of a run whose identity names none."""
+    return BY_SCRIPTS if has_many_scripts(tasks) else None
 
 
 def _count_sft_rows(config: TrainConfig, policy: Path | None) -> int | None:
@@ -100,21 +131,22 @@ def _estimate_speed(config: TrainConfig, policy: Path | None) -> float:
 
 
 def take_sample(tasks: TaskSet, sample: Sample, evaluated: int | None) -> TaskSet:
-    """The tasks that the start must prepare. The other training tasks are `unchecked`, unless their database cannot be
-    opened. `evaluated` is the setting evaluation.tasks. Raises QuorumError for a glossary that does not fit.
+    """The tasks that the start must prepare. The other training tasks are `unchecked`, unless a database that they
+    share cannot be opened. `evaluated` is evaluation.tasks. Raises QuorumError for a glossary that does not fit.
     """
-    readable = check_databases(tasks.train, _open_database)
+    readable = check_databases(tasks.train, _open_shared_database)
     by_source: defaultdict[str, list[SqlTask]] = defaultdict(list)
     for task in readable.tasks:
         by_source[task.source].append(task)
-    sampled = {task.id for own in by_source.values() for task in evenly_spaced(own, TRAINING_SAMPLE)}
+    size = TRAINING_SAMPLE if all(task.needs_query for task in tasks.train) else FLOORS_SAMPLE
+    sampled = {task.id for own in by_source.values() for task in evenly_spaced(own, size)}
     # With the sampled training tasks, whose gold queries GRPO may imitate in the form that SFT gives them.
     shown = sampled | {task.id for task in evenly_spaced(tasks.sft, sample.sft_rows)}
     shown -= {entry.id for entry in readable.dropped}
     # Twice as many, because some will be left out.
     heldout = evenly_spaced(tasks.heldout, max(2 * evaluated, MANY) if evaluated else None)
     asked = {task.id for task in heldout}
-    unasked = check_databases([task for task in tasks.heldout if task.id not in asked], _open_database)
+    unasked = check_databases([task for task in tasks.heldout if task.id not in asked], _open_shared_database)
     return replace(
         tasks,
         sft=tuple(task for task in tasks.sft if task.id in shown),
@@ -127,11 +159,12 @@ def take_sample(tasks: TaskSet, sample: Sample, evaluated: int | None) -> TaskSe
     )
 
 
-def _open_database(task: SqlTask) -> DatabaseSchema:
-    dialect, database = dialect_of(task), task.databases[0]
-    schema = dialect.schema(database).require_tables(database)
-    stated(database, dialect)
-    return schema
+def _open_shared_database(task: SqlTask) -> None:
+    """A row's own script runs only when its question is checked."""
+    if not has_own_database(task):
+        dialect, database = dialect_of(task), task.databases[0]
+        dialect.schema(database).require_tables(database)
+        stated(database, dialect)
 
 
 def sample_for_selector(tasks: Sequence[SqlTask]) -> Sequence[SqlTask]:

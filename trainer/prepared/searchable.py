@@ -3,6 +3,7 @@
 from conf.schema.root import TrainConfig
 from rewards.carriers import SqlTask
 from rollout.tasks.carriers import TaskSet
+from rollout.tasks.own_databases import sample_readable
 
 FOUND_QUERIES = "found_queries.jsonl"
 """The file in which a run keeps the result of its search."""
@@ -20,4 +21,5 @@ def list_open_tasks(config: TrainConfig, tasks: TaskSet) -> list[SqlTask]:
     shown = {task.id for task in tasks.sft}
     training = tasks.list_training() if tasks.listed else tasks.train
     with_rows = (task for task in training if task.answer_only and task.answer and task.answer.rows)
-    return [task for task in with_rows if task.needs_query and not task.dialog and task.id not in shown]
+    asked = [task for task in with_rows if task.needs_query and not task.dialog and task.id not in shown]
+    return sample_readable(asked) if tasks.listed else asked  # the scripts of unchecked rows have not run yet

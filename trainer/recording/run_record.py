@@ -37,12 +37,11 @@ from rollout.prompt.cut import CUT, CutPrompt
 from rollout.tasks import Dropped, TaskSet
 from rollout.tasks.check import describe_empty
 from rollout.tasks.jsonl import GROWN
-from rollout.tasks.own_databases import has_own_database
 from trainer.data import PreparedData
 from trainer.pacing.pace import advise_sft
 from trainer.prepared.deferred import DeferredPrompts
 from trainer.prepared.late import LateCheck
-from trainer.prepared.sample import MANY
+from trainer.prepared.sample import MANY, has_many_scripts
 from trainer.recording.last_lines import describe_result, name_curve, name_report, suggest_question
 from trainer.recording.recipe_rate import write_recipe_rate
 from trainer.sft.begun import BegunStage
@@ -90,7 +89,7 @@ class RunRecord:
 
     def _write_run(self, segments: Sequence[Segment]) -> None:
         tasks = self._tasks
-        if self._resumed and (len(tasks.train) > MANY or any(map(has_own_database, tasks.train))):
+        if self._resumed and (len(tasks.train) > MANY or has_many_scripts(tasks)):
             self._dropped_before = self._folder.dropped()
         if self._resumed is None and not has_rows(self._folder.path):
             write_recipe_rate(self._config, self._folder.path)

@@ -18,7 +18,7 @@ from conf.schema.stages import SftConfig
 from records.checkpoint import POLICY
 from records.files import RecordsDamaged, RecordsNotWritten, write_atomically
 from records.identity import Fact, Facts
-from trainer.prepared.sample import read_sample
+from trainer.prepared.sample import select_sample_fact
 from trainer.prepared.searchable import FOUND_QUERIES
 from trainer.resuming.saved_run import read_identity
 
@@ -34,8 +34,7 @@ def write_inheritance(config: TrainConfig, run: Path, folder: Path) -> None:
     saved = identity.facts if identity else {}
     settings = config.sft.model_dump_json(exclude=OWN_SETTINGS)
     facts = select_inherited(saved) or {FACT: Fact(settings, "those of the damaged run", "start another run")}
-    if sample := read_sample(saved):
-        facts |= sample.facts
+    facts |= select_sample_fact(saved)
     if (run / FOUND_QUERIES).is_file():
         write_atomically(folder / FOUND_QUERIES, (run / FOUND_QUERIES).read_text(encoding="utf-8"))
     write_atomically(folder / FILE, json.dumps({name: asdict(fact) for name, fact in facts.items()}, indent=1) + "\n")

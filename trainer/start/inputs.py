@@ -49,7 +49,7 @@ from trainer.link import fit_selector, teachable
 from trainer.plan.machine import check_data_memory, check_disk_early, check_gpu, check_plan
 from trainer.plan.movable import warn_of_stuck_weights
 from trainer.prepared.cache import reuse_whole
-from trainer.prepared.sample import SELECTOR_STEPS, Sample, choose_sample, read_sample, sample_for_selector
+from trainer.prepared.sample import SELECTOR_STEPS, Sample, choose_sample, name_sample, read_sample, sample_for_selector
 from trainer.resuming.answer_rounding import pin_rounding
 from trainer.resuming.function_releases import select_function_facts
 from trainer.resuming.inherited import read_inheritance, select_inherited
@@ -108,13 +108,12 @@ def load_inputs(config: TrainConfig, before: Saved | None) -> Inputs:
     tasks = set_unanswerable_aside(config, tasks)  # first, since `with_sft` makes the saved identity without them
     identity = identity_of(config, tasks, policy)
     begun = saved if before else read_begun_facts(config, identity)
-    sample = choose_sample(config, tasks, policy) if begun is None else read_sample(begun)
+    sample = choose_sample(config, tasks, policy) if begun is None else read_sample(begun, tasks)
     inherited = read_inheritance(config) if begun is None else begun
     if inherited and sample is not None:
-        sample = read_sample(inherited)
+        sample = read_sample(inherited, tasks)
     pinned = commit | rounding | select_function_facts(saved) | select_inherited(inherited)
-    if sample is not None:
-        pinned |= sample.facts
+    pinned |= name_sample(sample, tasks)
     identity = _add_facts(identity, pinned)
     if before is not None:
         identity = before.check_inputs(identity, tasks, config)
@@ -219,7 +218,7 @@ def with_selector(
         tasks: Sequence[SqlTask] = list({task.id: task for task in (*inputs.tasks.train, *inputs.tasks.sft)}.values())
         seed = config.sft.seed or 0  # all seeds of GRPO share one selector
         steps = STEPS
-        if inputs.sample is not None:
+        if inputs.sample is not None and not inputs.sample.by_scripts:
             tasks, steps = sample_for_selector(tasks), SELECTOR_STEPS
 
         def learn() -> str:

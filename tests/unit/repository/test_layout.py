@@ -1,4 +1,4 @@
-"""Tests can be found: their folders are small and mirror the packages, and what they share is in tests/support."""
+"""Files can be found: folders are small, those of tests mirror the packages, and tests share only tests/support."""
 
 import re
 import subprocess
@@ -11,12 +11,18 @@ from tests.support.paths import ROOT
 TESTS = ROOT / "tests"
 FILES = [file.relative_to(TESTS) for file in TESTS.rglob("*") if file.is_file() and "__pycache__" not in file.parts]
 MOST_FILES = 40
+MOST_LOOSE_MODULES = 12
 TEST_IMPORT = re.compile(r"^ *(?:from|import) (?:\.|tests\.(?:unit|integration|wheel|gpu)\b)", re.MULTILINE)
 
 
 def test_no_folder_is_crowded():
     sizes = Counter(file.parent for file in FILES)
     assert {folder: size for folder, size in sizes.items() if size > MOST_FILES} == {}
+
+
+def test_the_modules_of_the_trainer_are_grouped_by_their_job():
+    loose = sorted(file.name for file in (ROOT / "trainer").glob("*.py"))
+    assert len(loose) <= MOST_LOOSE_MODULES, loose
 
 
 def test_a_test_is_in_the_folder_of_its_package():

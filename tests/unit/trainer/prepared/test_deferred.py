@@ -2,6 +2,8 @@
 
 import json
 import os
+from contextlib import closing
+from dataclasses import replace
 
 import pytest
 
@@ -10,10 +12,13 @@ from conf.schema.root import TrainConfig
 from operate.jobs import inputs
 from records.identity import Identity
 from records.run_folder import RunFolder
+from rewards.sql.sqlite import script
 from rollout.linking.mentions import Mentions
 from rollout.tasks import load_tasks
 from trainer.data import checked, rendered
-from trainer.prepared import deferred
+from trainer.prepared.late import LateCheck
+from trainer.prepared.sample import BY_SCRIPTS, Sample, choose_sample, name_sample, read_sample
+from trainer.prepared.searchable import list_open_tasks
 from trainer.recording.run_record import RunRecord
 from trainer.sft.base_model import train_tokenizer
 
@@ -39,16 +44,26 @@ def settings(tmp_path, monkeypatch):
     return ["experiment=quickstart", *data, "evaluation=none", "evaluation.every=0"]
 
 
+@pytest.fixture(autouse=True)
+def small_limits(monkeypatch):
+    for name in ("by_scripts.OPENED_AT_START", "sample.OPENED_AT_START", "sample.TRAINING_SAMPLE"):
+        monkeypatch.setattr(f"trainer.prepared.{name}", 3)
+    monkeypatch.setattr("trainer.prepared.preparer.FITTING_IN_A_ROW", 1)
+
+
+EITHER_RULE = pytest.mark.parametrize("sample", [Sample(4), BY_SCRIPTS], ids=["new", "begun earlier"])
+
+
+@EITHER_RULE
 @pytest.mark.parametrize("language", ["sql", "short"])
-def test_a_drawn_row_is_prepared_as_the_start_would_have(language, settings, tmp_path, monkeypatch):
+def test_a_drawn_row_is_prepared_as_the_start_would_have(language, sample, settings, tmp_path):
     imitation = ["algo.unsolved=gold", "sft.answers=plain", "sft.steps=1", "sft.batch_size=4"]
     config = load(TrainConfig, "train", [*settings, *imitation, f"prompt.language={language}"])
     tasks = load_tasks(config.data)
     usable = checked(config, tasks)
     train_tokenizer([task.gold_sqls[0] for task in tasks.train], 400, 512).save_pretrained(tmp_path)
     whole = rendered(config, usable, tmp_path)
-    monkeypatch.setattr(deferred, "OPENED_AT_START", 3)
-    late, resumed = (rendered(config, checked(config, tasks), tmp_path) for _ in range(2))
+    late, resumed = (rendered(config, checked(config, tasks, sample), tmp_path) for _ in range(2))
     assert list(late.prompts) == ["0", "4", "8"]
 
     epoch = [late.prompt_at(position) for position in range(12)]
@@ -59,12 +74,12 @@ def test_a_drawn_row_is_prepared_as_the_start_would_have(language, settings, tmp
     assert [resumed.prompt_at(position) for position in reversed(range(12))] == epoch[::-1]
 
 
-def test_a_run_lists_the_drawn_rows_that_it_could_not_use(settings, tmp_path, monkeypatch):
-    monkeypatch.setattr(deferred, "OPENED_AT_START", 3)
+@EITHER_RULE
+def test_a_run_lists_the_drawn_rows_that_it_could_not_use(sample, settings, tmp_path):
     config = load(TrainConfig, "train", [*settings, f"run.dir={tmp_path}"])
     tasks = load_tasks(config.data)
     train_tokenizer([task.question for task in tasks.train], 400, 512).save_pretrained(tmp_path)
-    data = rendered(config, checked(config, tasks), tmp_path)
+    data = rendered(config, checked(config, tasks, sample), tmp_path)
     with RunFolder(tmp_path / "quickstart", resume=False) as folder:
         record = RunRecord(config, folder, None)
         record.begin(tasks)
@@ -73,6 +88,51 @@ def test_a_run_lists_the_drawn_rows_that_it_could_not_use(settings, tmp_path, mo
             data.prompt_at(position)
         record.end("stopped", "interrupted", wall_s=1.0, pending={})
         assert {entry.id: entry.reason for entry in folder.dropped()} == BROKEN
+
+
+def test_the_start_runs_only_the_scripts_of_the_sample_and_of_the_longest_question(settings, tmp_path, monkeypatch):
+    rows = json.loads((tmp_path / "rows.json").read_text())
+    rows = [row | {"database": f"{row['database']} -- {tmp_path}"} for row in rows]  # no other test has run them
+    (tmp_path / "rows.json").write_text(json.dumps(rows))
+    config = load(TrainConfig, "train", settings)
+    tasks, opened, load_script = load_tasks(config.data), set(), script.load_script
+    monkeypatch.setattr(
+        "rewards.sql.sqlite.snapshot.load_script", lambda *given: opened.add(given[0]) or load_script(*given)
+    )
+    train_tokenizer([task.question for task in tasks.train], 400, 512).save_pretrained(tmp_path)
+    data = rendered(config, checked(config, tasks, Sample(2)), tmp_path)
+    assert [task.id for task in tasks.train if task.databases[0] in opened] == ["0", "4", "6", "8", "10"]
+    assert len(data.stream) == 12
+
+
+def test_every_new_run_with_many_scripts_takes_the_sample_unless_it_needs_all_questions(settings):
+    config = load(TrainConfig, "train", [*settings, "sft.steps=100", "sft.batch_size=8"])
+    tasks = load_tasks(config.data)
+    few = replace(tasks, sft=tasks.sft[:3], train=tasks.train[:3])
+    turns = replace(tasks, train=tuple(replace(task, dialog=task.id) for task in tasks.train))
+    choices = [(tasks, Sample(1600)), (few, None), (replace(few, heldout=tasks.train), Sample(1600)), (turns, None)]
+    for given, expected in choices:
+        assert choose_sample(config, given) == expected
+        assert read_sample(name_sample(expected, given), given) == expected
+    assert read_sample({}, tasks) == BY_SCRIPTS
+    assert name_sample(BY_SCRIPTS, tasks) == name_sample(None, few) == {}
+
+
+def test_the_search_gets_unchecked_rows_unless_their_script_fails(settings, tmp_path):
+    rows = json.loads((tmp_path / "rows.json").read_text())
+    (tmp_path / "rows.json").write_text(json.dumps([row | {"sql": None, "answer": "Tom"} for row in rows]))
+    config = load(TrainConfig, "train", settings)
+    tasks = checked(config, load_tasks(config.data), Sample(None))
+    assert [task.id for task in list_open_tasks(config, tasks)] == [str(row["id"]) for row in rows if row["id"] != 1]
+
+
+def test_the_late_check_finds_the_unusable_rows_of_a_limited_number_of_scripts(settings, monkeypatch):
+    config = load(TrainConfig, "train", settings)
+    for most, expected in ((12, BROKEN), (6, {"2": "gold fails"})):
+        monkeypatch.setattr("trainer.prepared.late.MOST_SCRIPTS", most)
+        with closing(LateCheck(config, load_tasks(config.data).train)) as late:
+            late.hurry(300)
+        assert (late.checked, {entry.id: entry.reason for entry in late.dropped}) == (most, expected)
 
 
 def test_golds_without_rows_are_counted(settings, caplog):

@@ -1,4 +1,4 @@
-"""A run on many questions about shared databases prepares a sample at its start, and nothing twice."""
+"""A run on many questions prepares a sample at its start, and nothing twice."""
 
 import json
 import sqlite3
@@ -23,7 +23,7 @@ from trainer.plan.data_memory import describe_data, describe_shortage
 from trainer.prepared import sample as sampling
 from trainer.prepared.cache import reuse, reuse_whole, use_cache
 from trainer.prepared.late import LateCheck
-from trainer.prepared.sample import Sample, choose_sample, read_sample
+from trainer.prepared.sample import Sample, choose_sample, name_sample, read_sample
 from trainer.prepared.searchable import list_open_tasks
 from trainer.recording.run_record import RunRecord
 from trainer.search.templates import write
@@ -200,8 +200,8 @@ def test_a_begun_run_keeps_its_choice(project):
 
     (run := project.folder / "quickstart").mkdir()
     for chosen in (sample, ALL_FOR_SFT, None):
-        BegunStage(name="stage", facts=facts | (chosen.facts if chosen else {})).write(run)
-        assert read_sample(read_begun_facts(config, Identity(facts=facts))) == chosen
+        BegunStage(name="stage", facts=facts | name_sample(chosen, tasks)).write(run)
+        assert read_sample(read_begun_facts(config, Identity(facts=facts)), tasks) == chosen
 
 
 @pytest.fixture

@@ -11,6 +11,8 @@ from records.files import read_rows
 from tests.support.runs.scripted_run import COUNT, OLDEST, Scripted
 from tests.support.runs.scripted_run import train as train
 from trainer.checks.probe import WritesNoSql
+from trainer.prepared.sample import BY_SCRIPTS, FACT
+from trainer.resuming.saved_run import read_identity
 
 ONE_STEP = ("pipeline.steps=1", "sft.enabled=false")
 
@@ -35,6 +37,34 @@ def test_a_large_run_starts_from_a_sample_and_still_lists_every_unusable_questio
     assert "gold fails" not in before
     assert "left out 2 x gold fails" in after
     assert sorted(row["id"] for row in read_rows(Path("runs/own_data/dropped.jsonl"))) == ["held2", "many1"]
+
+
+def write_scripts(name):
+    script = "CREATE TABLE dog (name TEXT, age INT); INSERT INTO dog VALUES ('a', {}), ('b', 9)"
+    rows = [{"id": n, "question": f"how many {n}?", "sql": COUNT, "database": script.format(n)} for n in range(12)]
+    Path(name).write_text("".join(json.dumps(row) + "\n" for row in rows))
+
+
+@pytest.mark.parametrize(("is_earlier", "checked", "when"), [(True, 4, "when GRPO draws"), (False, 3, "while GRPO")])
+def test_a_run_on_many_scripts_resumes_by_the_rule_with_which_it_began(
+    train, tmp_path, monkeypatch, capsys, is_earlier, checked, when
+):
+    monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path / "cache"))
+    monkeypatch.setattr("trainer.prepared.by_scripts.OPENED_AT_START", 4)
+    monkeypatch.setattr("trainer.prepared.sample.OPENED_AT_START", 4)
+    monkeypatch.setattr("trainer.prepared.sample.TRAINING_SAMPLE", 3)
+    write_scripts("scripts")
+    settings = ("data.train=scripts", "sft.enabled=false")
+    with monkeypatch.context() as release:
+        if is_earlier:
+            release.setattr(trainer.start.inputs, "choose_sample", lambda *_: BY_SCRIPTS)
+        train({"sql": OLDEST}, *settings, "pipeline.steps=1")
+    for steps in (2, 3):
+        assert (FACT in read_identity(Path("runs/own_data")).facts) != is_earlier
+        capsys.readouterr()
+        assert train({"sql": OLDEST}, *settings, f"pipeline.steps={steps}", "resume=auto").version == steps
+        said = " ".join(capsys.readouterr().out.split())
+        assert f"{checked} of 12 training questions are checked now, and the others {when}" in said
 
 
 def test_the_services_start_before_the_selector_is_learned_and_a_second_seed_reuses_it(train, monkeypatch):
