@@ -10,7 +10,7 @@ import os
 import re
 import socket
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from pathlib import Path
 
 from pydantic import BaseModel
@@ -74,6 +74,7 @@ def mark_stage(stage: Path, run: Path) -> None:
     try:
         with locking_marks(cache):
             marks.mkdir(exist_ok=True)
+            _share(marks, cache)
             if not list_folders(cache, stage_hash):
                 (marks / _COMPLETE).touch()
             write_atomically(marks / f"{digest_of(mark.model_dump())}.json", mark.model_dump_json())
@@ -104,5 +105,13 @@ def locking_marks(cache: Path) -> Iterator[None]:
     """No run marks a stage of this cache while the block runs. Raises OSError."""
     (cache / MARKS).mkdir(parents=True, exist_ok=True)
     with (cache / MARKS / ".lock").open("ab") as lock:
+        _share(cache / MARKS, cache)
+        _share(Path(lock.name), cache)
         fcntl.flock(lock, fcntl.LOCK_EX)
         yield
+
+
+def _share(path: Path, cache: Path) -> None:
+    """All users who may write the cache must be able to leave a mark, whatever the umask of the first one."""
+    with suppress(PermissionError):  # it is another user's, who has done this
+        path.chmod(cache.stat().st_mode & (0o7777 if path.is_dir() else 0o666))

@@ -6,9 +6,11 @@ from contextlib import closing
 
 import pytest
 
+from conf.errors import QuorumError
 from conf.load import load
 from conf.schema.root import TrainConfig
 from rollout.tasks import load_tasks
+from tests.support.runs.scripted_run import train  # noqa: F401
 from trainer.search.cache import FOLDER
 from trainer.search.stage import with_found_queries
 from trainer.sft.cache import stages
@@ -59,6 +61,37 @@ def test_changed_rows_are_searched_again(planted):
 
 def test_a_changed_question_is_searched_again(planted):
     assert search(planted, question="Which age has Rex?") == [FOUND]
+
+
+def test_a_changed_glossary_is_searched_again(planted):
+    (planted / "dogs.semantic.yaml").write_text("{}")
+    assert search(planted) == [FOUND]
+
+
+def test_changed_code_searches_again(planted, monkeypatch):
+    monkeypatch.setattr("trainer.search.cache.name_code", lambda: "other")
+    assert search(planted) == [FOUND]
+
+
+def test_a_run_that_was_stopped_in_its_sft_stage_keeps_its_queries(train, monkeypatch, tmp_path):  # noqa: F811
+    imitated = []
+
+    async def stopped(config, tasks, record, *, name):
+        imitated.append(tasks.sft[-1].gold_sqls[0])
+        raise QuorumError("stopped")
+
+    def start(question, *settings):
+        with pytest.raises(QuorumError, match="stopped"):
+            train({"question": question, "answer": 9}, "sft.enabled=true", "run.name=one", *settings)
+
+    monkeypatch.setattr("trainer.start.sft_stage.fine_tuned", stopped)
+    start("What is the highest age?")
+    own = tmp_path / "runs/one/found_queries.jsonl"
+    own.write_text(own.read_text().replace(imitated[0], PLANTED))
+    monkeypatch.setattr("trainer.search.cache.name_code", lambda: "other")
+    start("What is the highest age?", "resume=auto")
+    start("Which is the highest age?", "resume=auto")  # with other questions it begins anew
+    assert imitated == ["SELECT max(dog.age) FROM dog", PLANTED, "SELECT max(dog.age) FROM dog"]
 
 
 def test_more_time_searches_again(planted):
