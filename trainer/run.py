@@ -16,7 +16,7 @@ from conf.schema.root import TrainConfig
 from records.checkpoint import Checkpoint, CheckpointStore
 from records.identity import setting_facts
 from records.run_folder import CHECKPOINTS, RunFolder
-from trainer.pacing.ending import complete_records, has_ended
+from trainer.pacing.ending import complete_records, has_ended, was_stopped_at_end
 from trainer.recording.bucket import fetch_run, uploading
 from trainer.recording.run_record import RunRecord, missing_folders, remove_if_refused
 from trainer.resuming.saved_run import saved
@@ -93,6 +93,8 @@ def _close_if_done(config: TrainConfig, path: Path, resumed: Checkpoint, *, sft_
     step = resumed.state.step
     if sft_alone:
         state = f"has done its {step} steps: choose another run.name for another stage"
+    elif was_stopped_at_end(config, path, step):
+        return False
     elif step >= config.pipeline.steps:
         state = f"has done its {step} steps: raise pipeline.steps to go on"
     elif has_ended(config, path):

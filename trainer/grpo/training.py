@@ -179,6 +179,10 @@ class Training:
             columns = list_columns(self.data.list_tasks())
             self._function_state = FunctionState(self.config, columns, len(self.data.stream), self.folder.metrics())
             self._tell_functions(self._function_state.build(self.done))
+        if self.done and self.done == self.config.pipeline.steps:  # an earlier part ended after the last step
+            if self.done not in self.heldout.steps:
+                await self._close_step(self.done, step_s=0.0)
+            return
         if self.done == 0 and not self._begun:
             await self._before_the_first_step()
             if self.config.pipeline.paced and await self._ends_at_once():

@@ -96,6 +96,14 @@ def has_ended(config: TrainConfig, run: Path) -> bool:
     return early and all(saved.get(name) == limit for name, limit in limits.items())
 
 
+def was_stopped_at_end(config: TrainConfig, run: Path, saved_step: int) -> bool:
+    """Whether the run was stopped after its last step, such as in the evaluation of it. Raises RecordsDamaged."""
+    summary = read_summary(run) if saved_step == config.pipeline.steps else None
+    if summary is None or summary["status"] != "stopped":
+        return False
+    return bool(dict(flat(read_config(run)))["pipeline.steps"] == saved_step)
+
+
 def complete_records(config: TrainConfig, run: Path, saved_step: int) -> None:
     """Writes what is missing of a finished run that was killed at its very end. Any other run stays unchanged."""
     try:

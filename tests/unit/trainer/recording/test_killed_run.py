@@ -1,7 +1,10 @@
 """The records of a run whose driver was killed, and the log of one that trains no SFT stage."""
 
+import asyncio
 import json
+import os
 import shutil
+import signal
 from contextlib import nullcontext
 from functools import partial
 from pathlib import Path
@@ -9,6 +12,7 @@ from pathlib import Path
 import pytest
 
 import trainer.run
+from records.files import read_rows
 from records.index.register import Registration
 from records.run_folder import RunFolder
 from records.run_index import IndexUnusable, RunIndex
@@ -17,6 +21,7 @@ from tests.support.runs.scripted_run import (
     train,  # noqa: F401 (a fixture)
 )
 from trainer.grpo.training import Training
+from trainer.preemption import Preempted
 from trainer.recording.run_record import RunRecord
 from trainer.sft.progress import SftProgress
 from trainer.start.resources import RunResources
@@ -96,6 +101,31 @@ def test_a_resume_completes_a_run_that_was_killed_after_its_last_checkpoint(
     train({"sql": OLDEST}, "pipeline.steps=3", "resume=auto")
     assert "now complete" not in capsys.readouterr().err
     assert INDEX.rows() == [row]
+
+
+@pytest.mark.parametrize("is_evaluated", [False, True])
+def test_a_resume_finishes_a_run_that_sigterm_stopped_after_its_last_step(train, monkeypatch, is_evaluated):  # noqa: F811
+    evaluate = Training._evaluate
+
+    async def evaluate_or_stop(training, step, **how):
+        if step < 3:
+            return await evaluate(training, step, **how)
+        if is_evaluated:
+            await evaluate(training, step, **how)
+        os.kill(os.getpid(), signal.SIGTERM)
+        await training.preemption.interruptible(asyncio.Event().wait())
+
+    with monkeypatch.context() as patch:
+        patch.setattr(Training, "_evaluate", evaluate_or_stop)
+        with pytest.raises(Preempted):
+            train({"sql": OLDEST}, "pipeline.steps=3")
+    ledger = (RUN / "ledger.jsonl").read_bytes()
+    train({"sql": OLDEST}, "pipeline.steps=3", "resume=auto")
+    summary = json.loads((RUN / "summary.json").read_text())
+    assert [summary[name] for name in ("status", "error", "steps", "greedy_ex_after")] == ["finished", None, 3, 1.0]
+    assert [row["step"] for row in read_rows(RUN / "metrics.jsonl") if "eval/greedy_ex" in row] == [0, 1, 2, 3]
+    assert INDEX.rows()[0].outcome == "finished"
+    assert (RUN / "ledger.jsonl").read_bytes() == ledger
 
 
 def test_fewer_steps_do_not_make_an_interrupted_run_finished(train, train_and_kill, monkeypatch):  # noqa: F811
