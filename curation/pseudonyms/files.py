@@ -257,9 +257,9 @@ class Copier:
         else:
             place = Path("linked", str(len(self.places)), folder.name)
         for table in tables:
-            if format_of(table) is None:
+            if format_of(table) is None or table.suffix.lower() not in TABLE_SUFFIXES:
                 raise DataError(f"{folder} has the table {table.name}, but only these can be read: {READABLE}")
-            self.places.setdefault(table, place / table.name)
+            self.places.setdefault(table, place / table.relative_to(folder))
         if (semantic := file_beside(str(folder))) and place.name:
             self.places.setdefault(semantic, place.with_name(semantic.name))
         self._tables.update(tables)

@@ -8,19 +8,40 @@ because macOS writes its own notes under such names (`._x.sqlite`).
 import os
 import stat
 import tempfile
-from collections.abc import Sequence
-from functools import lru_cache
+from collections.abc import Callable, Sequence
+from functools import cache, lru_cache, partial
 from hashlib import blake2b, file_digest
 from pathlib import Path
+from typing import IO
 
+from conf.reading import EARLIER_READING, Reading, current_reading, reads_as_earlier
 from conf.server_address import SERVERS
 from rewards.sql.schema import DatabaseUnreadable
 from rewards.sql.scripts.packed import FileUnfit, find_compression, measure_unpacked
 from rewards.sql.scripts.recognise import find_engine, read_head
 from rewards.sql.scripts.rows import is_row_script
-from rewards.tables.folders import ARCHIVE_SUFFIXES, choose_tables, has_table, is_table_name, list_folder
+from rewards.tables.folders import (
+    ARCHIVE_SUFFIXES,
+    choose_tables,
+    has_table,
+    is_table_name,
+    judge_members,
+    list_archive,
+    list_folder,
+)
 from rewards.tables.folders import TABLE_SUFFIXES as TABLE_SUFFIXES
+from rewards.tables.layout import (
+    HEAD_BYTES,
+    begins_like_table,
+    choose_files,
+    drop_bookkeeping,
+    find_candidates,
+    is_table_file,
+    is_text_file,
+    list_entries,
+)
 from rewards.tables.limits import FileUnreadable
+from rewards.tables.packed import read_head as read_packed_head
 
 SQLITE = (".sqlite",)
 SCRIPT_SUFFIX = ".pgsql"
@@ -55,7 +76,7 @@ def engine_of(path: str | Path) -> str:
     if is_row_script(path):
         return "sqlite"
     name = str(path).lower()
-    if name.endswith(TABLE_SUFFIXES) or is_table_set(path):
+    if is_single_table(path) or is_table_set(path):
         return "duckdb"
     for dialect, ending in (("postgres", SCRIPT_SUFFIX), ("mysql", DUMP_SUFFIX)):
         if name.endswith((ending, *(ending + packed for packed in _COMPRESSED))):
@@ -70,19 +91,73 @@ def engine_of(path: str | Path) -> str:
     return engine if engine in ("postgres", "mysql") else "sqlite"
 
 
+def is_single_table(file: str | Path) -> bool:
+    """Whether a database is one file with one table: by its ending, or for a .txt file by its content."""
+    name = str(file)
+    if reads_as_earlier():
+        return is_table_name(name)
+    return is_table_file(name) or (is_text_file(name) and holds_table(name))
+
+
+def holds_table(file: str) -> bool:
+    """Whether a .txt file begins like a table. False if it cannot be read."""
+    try:
+        return _holds_table(*located(file))
+    except (DatabaseUnreadable, OSError):
+        return False
+
+
+@lru_cache(maxsize=4096)
+def _holds_table(path: str, stamp: Stamp) -> bool:
+    with open(path, "rb") as file:
+        return _begins_like_table(file, path)
+
+
+def _begins_like_table(file: IO[bytes], name: str) -> bool:
+    return begins_like_table(read_packed_head(file, name, HEAD_BYTES))
+
+
 def is_table_set(database: str | Path) -> bool:
     """Whether a database is a folder or an archive that has files with tables (table_sets.py)."""
     try:
-        if os.path.isdir(database):
+        if not os.path.isdir(database):
+            is_archive = str(database).lower().endswith(ARCHIVE_SUFFIXES)
+            return is_archive and _has_table(*located(database), current_reading())
+        if reads_as_earlier():
             return any(map(is_table_name, list_folder(database)))
-        return str(database).lower().endswith(ARCHIVE_SUFFIXES) and _has_table(*located(database))
+        return bool(find_candidates(list_entries(database), lambda entry: holds_table(os.path.join(database, entry))))
     except (DatabaseUnreadable, FileUnreadable):  # its reader reports that
         return False
 
 
 @lru_cache(maxsize=4096)
-def _has_table(archive: str, stamp: Stamp) -> bool:
-    return has_table(archive)
+def _has_table(archive: str, stamp: Stamp, reading: Reading) -> bool:
+    if reading == EARLIER_READING:
+        return has_table(archive)
+    if not has_table(archive, lambda name: is_table_file(name) or is_text_file(name)):
+        return False
+    return has_table(archive, is_table_file) or bool(find_candidates(*_survey_archive(archive)))
+
+
+def _survey_archive(archive: str) -> tuple[list[str], Callable[[str], bool]]:
+    """Its entries, and the test of a .txt file among them."""
+    entries = drop_bookkeeping(list_archive(archive))
+    texts = set(filter(is_text_file, entries))
+    tables = cache(partial(judge_members, archive, texts, _begins_like_table))
+    return entries, lambda entry: entry in tables()
+
+
+def survey_tables(table_set: str | Path) -> tuple[list[str], list[str]]:
+    """The entries of a folder or archive, and those with tables, as paths from there. Raises FileUnreadable."""
+    is_folder = os.path.isdir(table_set)
+    if reads_as_earlier():
+        entries = list_folder(table_set) if is_folder else list_archive(str(table_set))
+        return entries, choose_tables(table_set, entries)
+    if not is_folder:
+        entries, is_table = _survey_archive(str(table_set))
+        return entries, choose_files(table_set, entries, is_table)
+    entries = list_entries(table_set)
+    return entries, choose_files(table_set, entries, lambda entry: holds_table(os.path.join(table_set, entry)))
 
 
 def is_present(database: str | Path) -> bool:
@@ -97,7 +172,7 @@ def describe_absence(database: str | Path, missing: str = "no such file") -> str
     if not os.path.isdir(database):
         return f"{database}: {missing}"
     try:
-        choose_tables(database, list_folder(database))
+        survey_tables(database)
     except FileUnreadable as error:
         return str(error)
     return None

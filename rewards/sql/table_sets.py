@@ -3,21 +3,33 @@
 An archive is unpacked once for each content, among the system's temporary files.
 """
 
+import json
 import os
 import tempfile
 from pathlib import Path
 
-from rewards.sql.files import digest, is_table_set, located, make_own_folder
+from conf.reading import current_reading
+from rewards.sql.files import digest, is_single_table, is_table_set, located, make_own_folder, survey_tables
 from rewards.sql.schema import DatabaseUnreadable
-from rewards.tables.folders import choose_tables, is_table_name, list_folder, unpack_tables
+from rewards.tables.file_names import read_names
+from rewards.tables.folders import unpack_tables
 from rewards.tables.limits import FileUnreadable, settings_file
 
 
 def list_tables(table_set: str | Path) -> list[Path]:
     """The file of each table, sorted. Raises DatabaseUnreadable."""
+    folder, paths = locate_tables(table_set)
+    return [folder / path for path in paths]
+
+
+def locate_tables(table_set: str | Path) -> tuple[Path, list[str]]:
+    """The folder, or that into which an archive is unpacked, and the paths of the tables from there. Raises
+    DatabaseUnreadable.
+    """
     try:
-        folder = Path(table_set) if os.path.isdir(table_set) else _unpack(table_set)
-        return [folder / name for name in choose_tables(table_set, list_folder(folder))]
+        if os.path.isdir(table_set):
+            return Path(table_set), survey_tables(table_set)[1]
+        return _unpack(table_set)
     except FileUnreadable as error:
         raise DatabaseUnreadable(str(error)) from error
     except OSError as error:
@@ -33,24 +45,31 @@ def list_database_files(database: str | Path) -> list[Path]:
 
 
 def find_table_file(database: str, table: str) -> Path | None:
-    """The file from which a table is loaded; None in any other kind of database. Raises DatabaseUnreadable."""
-    if is_table_set(database):
-        return next((file for file in list_tables(database) if file.stem == table), None)
-    return Path(database) if is_table_name(database) else None
+    """The file from which a table is loaded; None for one of several files, and in any other kind of database. Raises
+    DatabaseUnreadable.
+    """
+    if not is_table_set(database):
+        return Path(database) if is_single_table(database) else None
+    folder, paths = locate_tables(database)
+    return next((folder / file.path for file in read_names(paths, "") if file.table == table), None)
 
 
-def _unpack(archive: str | Path) -> Path:
+def _unpack(archive: str | Path) -> tuple[Path, list[str]]:
     path, stamp = located(archive)
-    folder = make_own_folder("archives") / digest(path, stamp)
+    folder = make_own_folder("archives") / f"{digest(path, stamp)}-{current_reading()}"
     # A cleaner of temporary files may remove single ones, and no table must vanish with them.
     index = folder / ".files"
-    if index.is_file() and index.read_text() == ascii(list_folder(folder)):
-        return folder
+    if index.is_file():
+        tables, files = json.loads(index.read_text())
+        if all((folder / name).is_file() for name in files):
+            return folder, tables
+    tables = survey_tables(path)[1]
     folder.mkdir(exist_ok=True)
     with tempfile.TemporaryDirectory(prefix=".unpacking-", dir=folder) as scratch:
-        unpack_tables(path, Path(scratch))
-        names = list_folder(scratch)
-        Path(scratch, index.name).write_text(ascii(names))
-        for name in (*names, index.name):
+        unpack_tables(path, Path(scratch), set(tables))
+        files = [name for table in tables for name in (table, f"{table}.yaml") if Path(scratch, name).is_file()]
+        Path(scratch, index.name).write_text(json.dumps([tables, files]))
+        for name in (*files, index.name):
+            (folder / name).parent.mkdir(parents=True, exist_ok=True)
             os.replace(Path(scratch, name), folder / name)
-    return folder
+    return folder, tables

@@ -1,8 +1,8 @@
 """Decides the type of each column, and how its cells are read, from the forms that they have (forms.py).
 
-An ambiguous column follows the user's setting, or else the other columns of its file. Without either, dates stay text
-and numbers have a decimal point, each with a note that names the setting; where the file speaks against a decimal
-point, it is refused.
+An ambiguous column follows the user's setting, or else the other columns of its file, or else other files. Without any,
+dates stay text and numbers have a decimal point, each with a note that names the setting; where the file speaks against
+a decimal point, it is refused.
 """
 
 from collections.abc import Sequence
@@ -64,13 +64,36 @@ class Reading:
     note: str = ""
 
 
+@dataclass(frozen=True, kw_only=True, slots=True)
+class Conventions:
+    """How files write their cells: what they show, or what one of them leaves open.
+
+    >>> Conventions(dates=frozenset({"dmy", "mdy"})).is_decided_by(Conventions(dates=frozenset({"dmy"})))
+    True
+    """
+
+    dates: frozenset[str] = frozenset()
+    """Orders of day, month and year."""
+    decimal: frozenset[str] = frozenset()
+    missing: frozenset[str] = frozenset()
+    """Markers for NULL."""
+
+    def is_decided_by(self, shown: "Conventions") -> bool:
+        pairs = ((self.dates, shown.dates), (self.decimal, shown.decimal))
+        return bool(self.missing & shown.missing) or any(len(other) == 1 and other <= own for own, other in pairs)
+
+
+class NeedsDecimal(FileUnreadable):
+    """A file's numbers may be fractions or thousands."""
+
+
 _AS_WRITTEN = Meaning(type="VARCHAR", sql=SLOT)
 _CODES = frozenset(("grouped by points", "grouped by spaces"))
 """Phone numbers and IP addresses have these forms too."""
 
 
-def decide_columns(path: Path, profiles: Sequence[Profile], settings: TableSettings, separator: str) -> list[Reading]:
-    """A reading for each column. Raises FileUnreadable for numbers that need a setting."""
+def find_conventions(profiles: Sequence[Profile], settings: TableSettings, separator: str) -> Conventions:
+    """What the columns of a file show of its dates and numbers."""
     texts = {name.lower() for name in settings.text}
     decided = [
         (one.family(), left.pop())
@@ -80,6 +103,23 @@ def decide_columns(path: Path, profiles: Sequence[Profile], settings: TableSetti
     marks, orders = ({choice for family, choice in decided if family == own} for own in ("number", "date"))
     if "point" in marks and separator != ";":
         marks = {"point"}  # beside such numbers, 1,2 is more likely a list
+    return Conventions(dates=frozenset(orders), decimal=frozenset(marks))
+
+
+def list_open(profiles: Sequence[Profile], family: Family) -> frozenset[str]:
+    """The conventions between which the ambiguous columns of dates, or of numbers, leave a choice."""
+    left = (one.conventions() for one in profiles if one.family() == family and not _is_plain(one))
+    return frozenset(choice for choices in left if len(choices) > 1 for choice in choices)
+
+
+def decide_columns(
+    path: Path, profiles: Sequence[Profile], settings: TableSettings, separator: str, beside: Conventions
+) -> list[Reading]:
+    """A reading for each column. `beside` is what other files show. Raises NeedsDecimal."""
+    texts = {name.lower() for name in settings.text}
+    own = find_conventions(profiles, settings, separator)
+    marks, orders = set(own.decimal or beside.decimal), set(own.dates or beside.dates)
+    like = "like its other dates" if own.dates else "like those of the other files"
     readings = []
     for one in profiles:
         if one.name.lower() in texts:
@@ -91,7 +131,7 @@ def decide_columns(path: Path, profiles: Sequence[Profile], settings: TableSetti
         elif one.family() == "number":
             readings.append(_decide_number(path, one, settings.decimal, marks, separator))
         elif one.family() == "date":
-            readings.append(_decide_date(path, one, settings.dates, orders))
+            readings.append(_decide_date(path, one, settings.dates, orders, like))
         else:
             readings.append(_typed(one, ""))
     return readings
@@ -151,12 +191,12 @@ def _decide_number(path: Path, column: Profile, given: str | None, others: set[s
     else:
         doubtful = "whole" in names and (separator == ";" or "point or thousands, round" in names)
     if doubtful or others:
-        raise FileUnreadable(f"{path}: {example!r} in column {column.name!r} may be a fraction or thousands: {choice}")
+        raise NeedsDecimal(f"{path}: {example!r} in column {column.name!r} may be a fraction or thousands: {choice}")
     note = f"has {example!r} in column {column.name!r}, read with a decimal point: to decide it, {choice}"
     return _typed(column, "point", note)
 
 
-def _decide_date(path: Path, column: Profile, given: str | None, others: set[str]) -> Reading:
+def _decide_date(path: Path, column: Profile, given: str | None, others: set[str], like: str) -> Reading:
     left, example = column.conventions(), column.example()
     if given in left:
         return _typed(column, given)
@@ -168,7 +208,7 @@ def _decide_date(path: Path, column: Profile, given: str | None, others: set[str
     if len(left) > 1 and (len(others) != 1 or not others <= left):
         return _undecided(column, f"the order of day and month in {example!r} is open: {choice}")
     (order,) = left if len(left) == 1 else others
-    reason = "the only one that fits" if len(left) == 1 else "like its other dates"
+    reason = "the only one that fits" if len(left) == 1 else like
     return _typed(column, order, f"has dates such as {example!r} in column {column.name!r}, read as {order}, {reason}")
 
 

@@ -43,6 +43,7 @@ class Converted:
     """By the name of their column."""
     counts: dict[str, int]
     """Rows that were left out (blank, repeated: the header again), and cells that were changed (missing, padded)."""
+    profiles: Sequence[Profile]
 
 
 def convert_table(
@@ -139,7 +140,7 @@ def _create(
     )
     (counts,) = connection.execute("SELECT " + ", ".join(f"nextval('{name}') - 1" for name in _COUNTERS)).fetchall()
     notes = {name: reading.note for name, reading in zip(source.names, readings, strict=True)}
-    return Converted(notes=notes, counts=dict(zip(_COUNTERS, counts, strict=True)))
+    return Converted(notes=notes, counts=dict(zip(_COUNTERS, counts, strict=True)), profiles=profiles)
 
 
 def _convert(cell: str, reading: Reading, verbatim: bool, workbook: bool) -> str:

@@ -10,6 +10,7 @@ from typing import TextIO
 
 from rewards.tables.header import HEAD_ROWS, Row, count_filled, find_header
 from rewards.tables.limits import MAX_CELL_CHARS, FileUnreadable
+from rewards.tables.packed import strip_packing
 
 SEPARATORS = ("\t", ";", "|", ",")
 """Of two that fit equally, the earlier counts: a comma is the likeliest to be part of a text or a number."""
@@ -44,7 +45,7 @@ def find_layout(path: Path, encoding: str, separator: str | None = None) -> Layo
                 break
     declared = _DECLARED.fullmatch(lines[0]) if lines else None
     separator = separator or (declared[1] if declared else None)
-    usual = "\t" if path.suffix.lower() == ".tsv" else ","
+    usual = "\t" if strip_packing(path.name).lower().endswith(".tsv") else ","
     plain = Layout(encoding=encoding, separator=separator or usual, skip=1 if declared else 0)
     lines = lines[plain.skip :]
     text = "".join(lines)

@@ -2,7 +2,8 @@
 
 The profile of the column (profile.py) gives its decimal mark and its form of dates, and tells codes from numbers. A
 column is read in one way, which must fit most of its different texts. A cell that does not fit gives NULL. Units are
-not converted, so a cell with another unit than the column's usual one gives NULL too.
+not converted, so a cell with another unit than the column's usual one gives NULL too. The earlier reading
+(conf/reading.py) has neither measures.py nor directions.py.
 """
 
 import re
@@ -13,8 +14,11 @@ from datetime import date
 from decimal import Decimal
 from functools import partial
 
+from conf.reading import reads_as_earlier
 from rewards.tables.dates import DateForm
+from rewards.tables.directions import find_direction
 from rewards.tables.forms import MISSING
+from rewards.tables.measures import find_any_measure, find_usual_tail, plan_reading, read_size
 from rewards.tables.notation import read_number
 from rewards.tables.partial_dates import read_partial_date
 from rewards.tables.profile import SAMPLED_CHARS, profile_cells
@@ -67,7 +71,7 @@ def find_derivation(name: str, cells: Sequence[str | None], settings: TableSetti
         return None
     if profile_cells(name, texts, settings).kind == "identifier" and _fits_most(_LONG_CODE.search, texts):
         return None
-    for find in (_find_dates, _find_months, _find_durations, _find_pairs, _find_numbers):
+    for find in (_find_dates, _find_months, _find_durations, _find_pairs, _find_directions, _find_numbers):
         if derivation := find(texts, settings):
             return _drop_sparse(derivation, texts)
     return None
@@ -159,9 +163,26 @@ def _read_duration(text: str) -> Parts:
 
 def _find_pairs(texts: Sequence[str], settings: TableSettings) -> Derivation | None:
     has_pair = any(_PAIR.fullmatch(_drop_remark(text)) for text in texts)
-    if has_pair and _fits_most(_read_pair, texts):
+    if not (has_pair and _fits_most(_read_pair, texts)):
+        return None
+    if reads_as_earlier():
         return Derivation(suffixes=("first", "second"), reader=_read_pair)
-    return None
+    has_unit = find_usual_tail([_cut_tail(text) for text in texts])
+    return Derivation(suffixes=("first", "second"), reader=partial(_read_range, has_unit))
+
+
+def _cut_tail(text: str) -> str:
+    return re.split("[0-9]", _drop_remark(text))[-1]
+
+
+def _read_range(has_unit: Callable[[str], bool], text: str) -> Parts:
+    """Like `_read_pair`, with the scale and the unit behind its numbers."""
+    tail = _cut_tail(text)
+    size, _, unit = tail.strip().partition(" ")
+    power = read_size(size)
+    if not has_unit(unit if power else tail):
+        return {}
+    return {suffix: _to_value(Decimal(str(value)).scaleb(power)) for suffix, value in _read_pair(text).items()}
 
 
 def _read_pair(text: str) -> Parts:
@@ -177,8 +198,17 @@ def _read_pair(text: str) -> Parts:
     return {"first": _to_value(first), "second": _to_value(second)}
 
 
+def _find_directions(texts: Sequence[str], settings: TableSettings) -> Derivation | None:
+    read = None if reads_as_earlier() else find_direction([_drop_remark(text) for text in texts])
+    if read is None:
+        return None
+    return Derivation(suffixes=("number",), reader=lambda text: _to_parts(read(_drop_remark(text))))
+
+
 def _find_numbers(texts: Sequence[str], settings: TableSettings) -> Derivation | None:
-    find = find_measure if _fits_most(find_measure, texts) else find_among_words
+    find = find_measure if reads_as_earlier() else find_any_measure
+    if not _fits_most(find, texts):
+        find = find_among_words
     if not _fits_most(find, texts):
         return None
     quantities = [quantity for text in texts if (quantity := find(_drop_remark(text)))]
@@ -189,7 +219,10 @@ def _find_numbers(texts: Sequence[str], settings: TableSettings) -> Derivation |
     marks = {_find_mark(amounts, TableSettings(decimal=decimal)) for decimal in ("point", "comma")}
     is_open = len(marks) > 1 and any(re.search("[.,][0-9]", amount) for amount in amounts)
     choices = ("decimal: point", "decimal: comma") if is_open and not settings.decimal else ()
-    return Derivation(suffixes=("number",), reader=partial(_read_quantity, find, unit, mark), choices=choices)
+    if reads_as_earlier():
+        return Derivation(suffixes=("number",), reader=partial(_read_quantity, find, unit, mark), choices=choices)
+    read = plan_reading(texts, find, _drop_remark, partial(_read_amount, mark))
+    return Derivation(suffixes=("number",), reader=lambda text: _to_parts(read(text)), choices=choices)
 
 
 def _find_mark(amounts: Sequence[str], settings: TableSettings) -> str:
@@ -202,11 +235,18 @@ def _read_quantity(find: Callable[[str], Quantity | None], unit: str, mark: str,
     quantity = find(_drop_remark(text))
     if quantity is None or quantity.unit not in ("", unit):
         return {}
-    amount = quantity.amount
+    number = _read_amount(mark, quantity.amount)
+    return _to_parts(number and number.scaleb(quantity.power))
+
+
+def _read_amount(mark: str, amount: str) -> Decimal | None:
     if mark == "," and _WHOLE.fullmatch(amount):  # without a decimal comma, `read_number` takes 1.250 for a code
         amount += ",0"
-    number = read_number(amount, mark)
-    return {} if number is None else {"number": _to_value(number.scaleb(quantity.power))}
+    return read_number(amount, mark)
+
+
+def _to_parts(number: Decimal | None) -> Parts:
+    return {} if number is None else {"number": _to_value(number)}
 
 
 def _to_value(number: Decimal) -> int | float:

@@ -1,6 +1,7 @@
 """Finds the tables of a folder, and unpacks those of a ZIP or tar archive into one.
 
-Of an archive only tables and their settings are written, under their bare names. So no member can leave the folder.
+Of an archive only tables and their settings are written, under paths without `..` and without links. So no member can
+leave the folder. In the earlier reading (conf/reading.py) they get their bare names, and `choose_tables` decides.
 """
 
 import lzma
@@ -10,7 +11,7 @@ import shutil
 import tarfile
 import zipfile
 import zlib
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Collection, Iterable, Iterator
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from functools import partial
@@ -18,14 +19,15 @@ from pathlib import Path, PurePosixPath
 from stat import S_ISLNK
 from typing import IO
 
+from conf.reading import reads_as_earlier
 from rewards.tables.limits import MAX_BYTES, MAX_TABLES, FileUnreadable
 
 TABLE_SUFFIXES = (".csv", ".tsv", ".parquet", ".xlsx")
 """Endings of files with one table, which DuckDB reads."""
 ARCHIVE_SUFFIXES = (".zip", ".tar", ".tgz", ".tar.gz", ".tar.bz2", ".tar.xz")
-_DATABASE_SUFFIXES = (".sqlite", ".sqlite3", ".db", ".duckdb", ".pgsql", ".mysql")
+DATABASE_SUFFIXES = (".sqlite", ".sqlite3", ".db", ".duckdb", ".pgsql", ".mysql")
 _DAMAGE = (EOFError, OSError, ValueError, zlib.error, lzma.LZMAError, zipfile.BadZipFile, tarfile.TarError)
-_UNWRITABLE = re.compile(r"[\x00-\x1f\ud800-\udfff]")
+UNWRITABLE = re.compile(r"[\x00-\x1f\ud800-\udfff]")
 """Control characters, and bytes that are no UTF-8."""
 _UTF8_NAME = 0x800
 
@@ -45,7 +47,7 @@ def is_table_name(name: str) -> bool:
 def list_folder(folder: str | Path) -> list[str]:
     """The names of its entries that are not hidden, sorted. Raises FileUnreadable."""
     try:
-        return sorted(name for name in os.listdir(folder) if not _is_hidden(name))
+        return sorted(name for name in os.listdir(folder) if not is_hidden(name))
     except OSError as error:
         raise FileUnreadable(f"{folder} cannot be read: {error.strerror}") from error
 
@@ -54,11 +56,11 @@ def choose_tables(place: str | Path, names: Iterable[str]) -> list[str]:
     """The names of the files with tables, among those of a folder or archive. Raises FileUnreadable."""
     tables: dict[str, str] = {}
     for name in names:
-        if name.lower().endswith(_DATABASE_SUFFIXES):
+        if name.lower().endswith(DATABASE_SUFFIXES):
             raise FileUnreadable(f"{place} holds the database {name}: name that file, or a folder with only tables")
         if not is_table_name(name):
             continue
-        if _UNWRITABLE.search(name):
+        if UNWRITABLE.search(name):
             raise FileUnreadable(f"{place} has the file {name!r}, whose name no table can have: rename it")
         table = os.path.splitext(name)[0].lower()
         if table in tables:
@@ -71,17 +73,25 @@ def choose_tables(place: str | Path, names: Iterable[str]) -> list[str]:
     return list(tables.values())
 
 
-def list_unread(names: list[str]) -> list[str]:
-    """The names that are neither a table nor the settings of one."""
-    return [name for name in names if not is_table_name(name.removesuffix(".yaml"))]
-
-
-def has_table(archive: str) -> bool:
+def has_table(archive: str, is_table: Callable[[str], bool] = is_table_name) -> bool:
     """False also for a file that cannot be opened as an archive: the reader of compressed scripts reports that."""
     try:
-        return any(is_table_name(member.name) for member in _read_members(archive))
+        return any(is_table(member.name) for member in _read_members(archive))
     except (*_DAMAGE, RuntimeError):
         return False
+
+
+def judge_members(archive: str, names: Collection[str], judge: Callable[[IO[bytes], str], bool]) -> set[str]:
+    """Those of these members whose content passes; none if the archive is damaged."""
+    passed = set()
+    try:
+        for member in _read_members(archive):
+            if member.name in names and member.open and (source := member.open()):
+                with source:
+                    passed |= {member.name} if judge(source, member.name) else set()
+    except (*_DAMAGE, RuntimeError):
+        return set()
+    return passed
 
 
 def list_archive(archive: str) -> list[str]:
@@ -100,9 +110,8 @@ def list_archive(archive: str) -> list[str]:
     return sorted(names)
 
 
-def unpack_tables(archive: str, folder: Path) -> None:
-    """Writes the tables and their settings into an empty folder. Raises FileUnreadable."""
-    tables = set(choose_tables(archive, list_archive(archive)))
+def unpack_tables(archive: str, folder: Path, tables: Collection[str]) -> None:
+    """Writes these tables and their settings into an empty folder. Raises FileUnreadable."""
     try:
         for member in _read_members(archive):
             if member.name.removesuffix(".yaml") not in tables:
@@ -110,6 +119,7 @@ def unpack_tables(archive: str, folder: Path) -> None:
             source = member.open() if member.open else None
             if source is None:
                 raise FileUnreadable(f"{archive} has a link in place of {member.name}: pack the file itself")
+            (folder / member.name).parent.mkdir(parents=True, exist_ok=True)
             with source, (folder / member.name).open("xb") as target:
                 shutil.copyfileobj(source, target)
     except RuntimeError as error:
@@ -118,7 +128,7 @@ def unpack_tables(archive: str, folder: Path) -> None:
         raise FileUnreadable(f"{archive} cannot be unpacked: {error}") from error
 
 
-def _is_hidden(name: str) -> bool:
+def is_hidden(name: str) -> bool:
     """Also the files that macOS, Windows and Excel leave beside a user's own."""
     return (name.startswith((".", "~$")) and name != "..") or name in ("__MACOSX", "Thumbs.db", "desktop.ini")
 
@@ -127,8 +137,9 @@ def _read_members(archive: str) -> Iterator[_Member]:
     read = _read_zip if archive.lower().endswith(".zip") else _read_tar
     for member in read(archive):
         path = PurePosixPath(member.name.replace("\\", "/"))  # Windows PowerShell writes backslashes
-        if not any(map(_is_hidden, path.parts)):
-            yield replace(member, name=path.name)
+        if not any(map(is_hidden, path.parts)):
+            steps = [step for step in path.parts if step.strip("/") not in ("", "..")]
+            yield replace(member, name=path.name if reads_as_earlier() else "/".join(steps))
 
 
 def _read_zip(archive: str) -> Iterator[_Member]:

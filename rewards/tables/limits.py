@@ -18,10 +18,16 @@ MAX_COLUMNS = 2000
 MAX_CELL_CHARS = 2_000_000
 MAX_DEPTH = 16
 """Most levels of lists and structures in a column of a Parquet file."""
+PART_OF = "Quorum: a part of "
+"""The comment of a part of a united table (unite.py), before the name of that table."""
 
 
 class FileUnreadable(QuorumError):
     """A file cannot be read without a guess. The message names the file, the line if there is one, and the way out."""
+
+
+class FileEmpty(FileUnreadable):
+    """A file has not even a header."""
 
 
 def check_size(path: Path) -> None:

@@ -7,7 +7,7 @@ cells are NULL. A plain file gets the names and types that DuckDB's `read_csv` g
 import re
 from collections import deque
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
-from contextlib import suppress
+from contextlib import contextmanager, suppress
 from dataclasses import dataclass, replace
 from functools import partial
 from itertools import islice
@@ -16,16 +16,19 @@ from pathlib import Path
 import duckdb
 from duckdb.sqltypes import DuckDBPyType
 
+from conf.reading import reads_as_earlier
 from rewards.quoting import quote_text
 from rewards.tables.cells import Cells, open_cells
-from rewards.tables.columns import decide_columns, describe_text
+from rewards.tables.columns import Conventions, Profile, decide_columns, describe_text, find_conventions, list_open
 from rewards.tables.convert import Converted, Source, convert_table
 from rewards.tables.derived_columns import add_derived_columns
-from rewards.tables.forms import TOTAL
+from rewards.tables.forms import ORDERS, TOTAL
 from rewards.tables.header import HEAD_ROWS, Row, count_filled, is_data, name_columns
-from rewards.tables.limits import MAX_DEPTH, FileUnreadable, check_width
+from rewards.tables.limits import MAX_DEPTH, FileEmpty, FileUnreadable, check_width
+from rewards.tables.markers import Markers, apply_markers, describe_markers, find_markers, replace_markers
+from rewards.tables.packed import PACKINGS, unpack_table
 from rewards.tables.profile import SAMPLED_CHARS, profile_cells
-from rewards.tables.scan import scan_copy, scan_directly
+from rewards.tables.scan import scan_copy, scan_directly, with_bare_nulls
 from rewards.tables.settings import TableSettings, advise, read_settings
 
 _CHANGES = {
@@ -38,6 +41,7 @@ _LAST_ROWS = 1000
 """So many rows at the end are searched for totals."""
 _SHOWN_COLUMNS = 40
 _PROFILED_ROWS = 200
+_NOTHING = Conventions()
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -47,34 +51,87 @@ class Loaded:
     summary: str
     """Rows, columns and types."""
     notes: Sequence[str]
+    rows: int
+    types: dict[str, str]
+    """By column, in their order."""
+    shown: Conventions
+    """What the file and its settings show."""
+    open: Conventions
+    """What other files could decide."""
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class _Read:
+    notes: Sequence[str] = ()
+    shown: Conventions = _NOTHING
+    open: Conventions = _NOTHING
 
 
 def load_table(
-    connection: duckdb.DuckDBPyConnection, path: Path, table: str, scratch: Path, *, text: Sequence[str] = ()
+    connection: duckdb.DuckDBPyConnection,
+    path: Path,
+    table: str,
+    scratch: Path,
+    *,
+    text: Sequence[str] = (),
+    unconverted: Sequence[str] = (),
+    beside: Conventions = _NOTHING,
 ) -> Loaded:
     """Creates `table`, a quoted name, with the rows of a file. Raises FileUnreadable, duckdb.Error and OSError.
 
-    `scratch`: an empty folder. `text`: columns that the caller knows to be texts.
+    `scratch`: an empty folder. `text`: columns that the caller knows to be texts. `unconverted`: the same, but the
+    file's marker for NULL holds in them. `beside`: what other files show.
     """
+    read = _Read()
     if path.suffix.lower() == ".parquet":
         _load_parquet(connection, path, table, scratch)
-        notes = []
     else:
-        notes = _load_cells(connection, path, table, scratch, text)
-    notes += _derive(connection, path, table, scratch)
+        with _unpacked(path, scratch) as plain:
+            read = _load_cells(connection, plain, table, scratch, read_settings(path), text, unconverted, beside)
+    orders = read.shown.dates or beside.dates
+    derived, is_open = _derive(connection, path, table, scratch, min(orders) if len(orders) == 1 else None)
     made = connection.sql(f"FROM {table}")
-    columns = [f"{name} {kind}" for name, kind in zip(made.columns, made.types, strict=True)]
+    types = {name: str(kind) for name, kind in zip(made.columns, made.types, strict=True)}
+    columns, rows = [f"{name} {kind}" for name, kind in types.items()], len(made)
     shown = ", ".join(columns[:_SHOWN_COLUMNS]) + (", ..." if len(columns) > _SHOWN_COLUMNS else "")
-    return Loaded(summary=f"has {_count(len(made), 'row')} and {_count(len(columns), 'column')}: {shown}", notes=notes)
+    return Loaded(
+        summary=f"has {_count(rows, 'row')} and {_count(len(columns), 'column')}: {shown}",
+        notes=[*read.notes, *derived],
+        rows=rows,
+        types=types,
+        shown=read.shown,
+        open=replace(read.open, dates=frozenset(ORDERS)) if is_open else read.open,
+    )
 
 
-def _derive(connection: duckdb.DuckDBPyConnection, path: Path, table: str, scratch: Path) -> list[str]:
-    """Adds derived columns if the table's settings ask for them. Returns the notes."""
+@contextmanager
+def _unpacked(path: Path, scratch: Path) -> Iterator[Path]:
+    """The file, or the text of a compressed one. Errors name the file."""
+    if not path.name.lower().endswith(PACKINGS):
+        yield path
+        return
+    plain = unpack_table(path, scratch)
+    try:
+        yield plain
+    except FileUnreadable as error:
+        raise type(error)(str(error).replace(str(plain), str(path))) from error
+
+
+def _derive(
+    connection: duckdb.DuckDBPyConnection, path: Path, table: str, scratch: Path, order: str | None
+) -> tuple[list[str], bool]:
+    """Adds derived columns if the table's settings ask for them. `order` is that of other dates. Returns the notes, and
+    whether an order of day and month is still wanted.
+    """
     try:
         settings = read_settings(path)
     except FileUnreadable as error:  # only a Parquet file gets here, and it needs no other setting
-        return [f"is loaded without its settings: {error}"]
-    return add_derived_columns(connection, path, table, scratch, settings) if settings.derive else []
+        return [f"is loaded without its settings: {error}"], False
+    if not settings.derive:
+        return [], False
+    if settings.dates is None and not reads_as_earlier():
+        settings = settings.model_copy(update={"dates": order})
+    return add_derived_columns(connection, path, table, scratch, settings), settings.dates is None
 
 
 def _count(number: int, noun: str) -> str:
@@ -97,32 +154,75 @@ def _load_parquet(connection: duckdb.DuckDBPyConnection, path: Path, table: str,
 
 
 def _load_cells(
-    connection: duckdb.DuckDBPyConnection, path: Path, table: str, scratch: Path, text: Sequence[str]
-) -> list[str]:
-    """Returns the notes."""
-    settings = read_settings(path)
+    connection: duckdb.DuckDBPyConnection,
+    path: Path,
+    table: str,
+    scratch: Path,
+    settings: TableSettings,
+    text: Sequence[str],
+    unconverted: Sequence[str],
+    beside: Conventions,
+) -> _Read:
     cells = open_table(path, settings)
     names = name_columns(cells.header)
     unknown = next((name for name in settings.text if name.lower() not in map(str.lower, names)), None)
     if unknown is not None:
         raise FileUnreadable(f"{path} has no column {unknown!r}, which its setting `text` names")
     written = {name.lower() for name in settings.text}
-    settings = settings.model_copy(update={"text": (*settings.text, *text)})
+    kept = written | {name.lower() for name in text}
+    settings = settings.model_copy(update={"text": (*settings.text, *text, *unconverted)})
     quoted = quotes_spaces(cells)
     verbatim = [quoted or name.lower() in written for name in names]
     source = Source(scan="", header=cells.header, names=names, verbatim=verbatim, workbook=cells.layout is None)
-    decide = partial(decide_columns, path, settings=settings, separator=cells.layout.separator if cells.layout else "")
+    separator = cells.layout.separator if cells.layout else ""
+    decide = partial(decide_columns, path, settings=settings, separator=separator, beside=beside)
+
+    def convert(scan: str) -> Converted:
+        named = replace_markers(scan, names, settings.missing or (), kept)
+        return convert_table(connection, table, replace(source, scan=named), decide)
+
     converted: Converted | None = None
     if not settings.footer and (scan := scan_directly(cells, scratch)) is not None:
         with suppress(duckdb.InvalidInputException):  # the copy then succeeds, or names the line
-            converted = convert_table(connection, table, replace(source, scan=scan), decide)
+            converted, source = convert(scan), replace(source, scan=scan)
+    file = None if converted is None else path
     if converted is None:
         scan, blank = scan_copy(cells, scratch)
-        converted = convert_table(connection, table, replace(source, scan=scan), decide)
+        converted, source = convert(scan), replace(source, scan=scan)
         converted.counts["blank"] += blank
-    changes = [f"{_CHANGES[name]} ({count:,})" for name, count in converted.counts.items() if count]
-    texts = _describe_texts(connection, path, table, settings, converted.notes)
-    return [*cells.notes, *changes, *texts, *_find_totals(connection, path, table)]
+    markers = Markers()
+    if settings.missing is None:
+        has_missing = converted.counts["missing"] > 0
+        markers = find_markers(
+            connection, table, source, kept=kept, has_missing=has_missing, beside=beside.missing, file=file
+        )
+    if not reads_as_earlier():
+        if markers.by_quotes:
+            connection.execute(f"DROP TABLE {table}")
+            convert(with_bare_nulls(source.scan, markers.by_quotes))
+        apply_markers(connection, table, markers)
+    notes = [*cells.notes, *(f"{_CHANGES[name]} ({count:,})" for name, count in converted.counts.items() if count)]
+    notes += describe_markers(path, markers, applied=not reads_as_earlier())
+    notes += _describe_texts(connection, path, table, settings, converted.notes)
+    notes += _find_totals(connection, path, table)
+    return _sum_up(notes, converted.profiles, settings, separator, markers)
+
+
+def _sum_up(
+    notes: Sequence[str], profiles: Sequence[Profile], settings: TableSettings, separator: str, markers: Markers
+) -> _Read:
+    own = find_conventions(profiles, settings, separator)
+    shown = Conventions(
+        dates=frozenset({settings.dates}) if settings.dates else own.dates,
+        decimal=frozenset({settings.decimal}) if settings.decimal else own.decimal,
+        missing=markers.proven,
+    )
+    still_open = Conventions(
+        dates=frozenset() if shown.dates else list_open(profiles, "date"),
+        decimal=frozenset() if shown.decimal else list_open(profiles, "number"),
+        missing=frozenset() if shown.missing else frozenset(marker for _, marker in markers.texts),
+    )
+    return _Read(notes=notes, shown=shown, open=still_open)
 
 
 def _describe_texts(
@@ -157,7 +257,7 @@ def open_table(path: Path, settings: TableSettings) -> Cells:
         has_settings=True,
     )
     if not cells.header:
-        raise FileUnreadable(f"{path} holds no table: it is empty")
+        raise FileEmpty(f"{path} holds no table: it is empty")
     if settings.footer:
         cells = replace(cells, source=partial(_drop_footer, cells.source, settings.footer))
     if settings.header is not None:

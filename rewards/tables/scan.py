@@ -5,7 +5,7 @@ copy is written from `Cells.rows`, which reads every layout and names the line o
 """
 
 import csv
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
@@ -62,6 +62,12 @@ def scan_copy(cells: Cells, scratch: Path) -> tuple[str, int]:
         writer.writerows(rows)
     longest = min(4 * MAX_LINE_CHARS, max(MAX_CELL_CHARS, copy.stat().st_size))
     return _scan(copy, len(cells.header), ",", longest, header=True), blank
+
+
+def with_bare_nulls(scan: str, markers: Sequence[str]) -> str:
+    """A direct scan in which these words are NULL where they have no quotes."""
+    bare = f"nullstr=[{', '.join(map(quote_text, markers))}], allow_quoted_nulls=false"
+    return scan.replace(f"nullstr='{_NO_NULL}'", bare)
 
 
 def _mark_stored(cell: str) -> str:

@@ -29,6 +29,8 @@ class TableSettings(BaseModel):
     """The order of dates such as 03/05/24."""
     text: tuple[str, ...] = ()
     """Columns that are kept as they are written."""
+    missing: tuple[str, ...] | None = None
+    """The cells that are NULL in every column (markers.py)."""
     derive: bool = False
     """Whether the numbers and dates inside texts get columns of their own (derived.py)."""
     header: NonNegativeInt | None = None
@@ -38,6 +40,14 @@ class TableSettings(BaseModel):
     separator: str | None = Field(default=None, pattern='^[^"\r\n]$')
     encoding: str | None = None
     sheet: str | None = None
+
+    @field_validator("missing", mode="before")
+    @classmethod
+    def _spell_null(cls, markers: object) -> object:
+        """YAML takes the word NULL for no value."""
+        if not isinstance(markers, list):
+            return markers
+        return [word for marker in markers for word in (("NULL", "null") if marker is None else (marker,))]
 
     @field_validator("encoding")
     @classmethod

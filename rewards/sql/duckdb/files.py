@@ -9,6 +9,7 @@ only read.
 import json
 import logging
 import os
+import re
 import tempfile
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
@@ -19,28 +20,38 @@ from pathlib import Path
 import duckdb
 
 from conf.events import FILE_NOTES
-from conf.reading import READING, current_reading, reads_as_earlier
+from conf.reading import READING, Reading, current_reading, reads_as_earlier
 from rewards.sql import files
 from rewards.sql.duckdb.settings import closed
-from rewards.sql.files import TABLE_SUFFIXES, Stamp, digest, is_table_set, make_own_folder
-from rewards.sql.schema import DatabaseUnreadable
-from rewards.sql.table_sets import list_tables
-from rewards.tables.folders import list_archive, list_folder, list_unread
+from rewards.sql.files import (
+    TABLE_SUFFIXES,
+    Stamp,
+    digest,
+    is_single_table,
+    is_table_set,
+    make_own_folder,
+    survey_tables,
+)
+from rewards.sql.schema import DatabaseUnreadable, identifier
+from rewards.sql.table_sets import locate_tables
+from rewards.tables.folders import ARCHIVE_SUFFIXES
+from rewards.tables.layout import describe_unread, find_common_folder, strip_endings
 from rewards.tables.limits import FileUnreadable, check_size, settings_file
 
 READ_MIB = 512
 """Memory of a connection that reads a schema, and of one that loads a table, MiB."""
-READER_VERSION = 4
+READER_VERSION = 6
 """Raise it when rewards/tables reads a file in another way, so that tables are loaded again."""
 READING_MARK = f"/{READING}"
 """Ends the content key of tables, except in the earlier reading, whose keys stored runs have."""
-_SHOWN_UNREAD = 10
+_SET_ENDING = re.compile(f"(?i)(?<=.)({'|'.join(map(re.escape, (*ARCHIVE_SUFFIXES, *TABLE_SUFFIXES)))})$")
 
 FileState = tuple[Stamp, Stamp | None]
 """The state of a file and of its log, which contains rows that DuckDB has not merged yet. A table has its
 settings in place of a log."""
-State = FileState | tuple[tuple[str, FileState], ...]
-"""A table set has the path and the state of each table."""
+Tables = tuple[tuple[str, str, FileState], ...]
+"""Each table of a set: its path in the set, its file, and the state of that."""
+State = tuple[Reading, FileState | Tables]
 
 _refused: dict[tuple[str, State, tuple[str, ...]], str] = {}
 """Why tables were refused. Each question about one would otherwise read it again."""
@@ -51,12 +62,14 @@ logger = logging.getLogger(FILE_NOTES)
 def located(database: str | Path) -> tuple[str, State]:
     """A database's absolute path and its state. Raises DatabaseUnreadable."""
     if is_table_set(database):
-        return os.path.abspath(database), _locate_tables(database)
-    return _locate_file(database)
+        return os.path.abspath(database), (current_reading(), _locate_tables(database))
+    path, state = _locate_file(database)
+    return path, (current_reading(), state)
 
 
-def _locate_tables(table_set: str | Path) -> tuple[tuple[str, FileState], ...]:
-    return tuple(map(_locate_file, list_tables(table_set)))
+def _locate_tables(table_set: str | Path) -> Tables:
+    folder, paths = locate_tables(table_set)
+    return tuple((path, *_locate_file(folder / path)) for path in paths)
 
 
 def _locate_file(database: str | Path) -> tuple[str, FileState]:
@@ -66,7 +79,7 @@ def _locate_file(database: str | Path) -> tuple[str, FileState]:
 
 
 def _companion(path: str) -> str:
-    return str(settings_file(path)) if _is_table(path) else f"{path}.wal"
+    return str(settings_file(path)) if is_single_table(path) else f"{path}.wal"
 
 
 def content_key(database: str | Path) -> str:
@@ -77,8 +90,8 @@ def content_key(database: str | Path) -> str:
     if is_table_set(database):
         return f"tables-{_set_key(_locate_tables(database))}{reading}"
     path, (stamp, log) = _locate_file(database)
-    if _is_table(path):
-        return f"table-{_table_key(path, (stamp, log))}-{Path(path).stem}{reading}"
+    if is_single_table(path):
+        return f"table-{_table_key(path, (stamp, log))}-{strip_endings(path)}{reading}"
     return f"duckdb-{digest(path, stamp)}" + ("" if log is None else f"-wal-{digest(f'{path}.wal', log)}")
 
 
@@ -89,7 +102,7 @@ def readable(database: str | Path, *, text: Sequence[str] = ()) -> str:
     if is_table_set(database):
         return _load_set(os.path.abspath(database))
     path, state = _locate_file(database)
-    return _loaded(path, state, tuple(text)) if _is_table(path) else path
+    return _loaded(path, state, tuple(text)) if is_single_table(path) else path
 
 
 @contextmanager
@@ -102,15 +115,12 @@ def opened(database: str | Path) -> Iterator[duckdb.DuckDBPyConnection]:
         raise DatabaseUnreadable(f"{database} cannot be read as a DuckDB database: {_first_line(error)}") from error
 
 
-def _is_table(path: str) -> bool:
-    return path.lower().endswith(TABLE_SUFFIXES)
-
-
 def _loaded(path: str, state: FileState, text: tuple[str, ...]) -> str:
     """The DuckDB file with the rows of a table's file. The table has the file's name without its ending."""
-    if (path, state, text) in _refused:
-        raise DatabaseUnreadable(_refused[path, state, text])
-    name, suffix = Path(path).stem, Path(path).suffix.lower()
+    known = path, (current_reading(), state), text
+    if known in _refused:
+        raise DatabaseUnreadable(_refused[known])
+    name, suffix = strip_endings(path), Path(path).suffix.lower()
     real = Path(path).resolve()
     # Messages name the user's file, not the link by which `ask` calls it df.
     file = real if os.path.islink(path) and real.suffix.lower() == suffix else Path(path)
@@ -118,7 +128,7 @@ def _loaded(path: str, state: FileState, text: tuple[str, ...]) -> str:
         load = partial(load_file, file, name, text=text)
         return _load_once(file, (_table_key(path, state), file.name, text), name, load)
     except FileUnreadable as error:
-        _refused[path, state, text] = str(error)
+        _refused[known] = str(error)
         raise DatabaseUnreadable(str(error)) from error
     except (OSError, duckdb.Error) as error:
         raise DatabaseUnreadable(f"{file} cannot be loaded as a table: {_first_line(error)}") from error
@@ -126,20 +136,31 @@ def _loaded(path: str, state: FileState, text: tuple[str, ...]) -> str:
 
 def _load_set(path: str) -> str:
     """The DuckDB file with all tables of a folder or archive."""
-    state = _locate_tables(path)
-    if (path, state, ()) in _refused:
-        raise DatabaseUnreadable(_refused[path, state, ()])
-    tables = [file for file, _ in state]
+    tables = _locate_tables(path)
+    known = path, (current_reading(), tables), ()
+    if known in _refused:
+        raise DatabaseUnreadable(_refused[known])
+    paths = [inner for inner, _, _ in tables]
+    folder = Path(tables[0][1].removesuffix(paths[0]))
+    name = _SET_ENDING.sub("", os.path.basename(path))  # a table of several files may be named after it
     try:
-        loaded = _load_once(Path(path), (_set_key(state),), "table_set", partial(_load_files, tables))
-        _tell_unread(path)
+        load = partial(_load_each, folder, paths) if reads_as_earlier() else partial(_load_all, folder, paths, name)
+        loaded = _load_once(Path(path), (_set_key(tables), name, paths[0]), "table_set", load)
+        _tell_unread(path, current_reading())
     except FileUnreadable as error:
         # Messages name the user's archive, not the folder into which it was unpacked.
-        _refused[path, state, ()] = str(error).replace(os.path.dirname(tables[0]), path)
-        raise DatabaseUnreadable(_refused[path, state, ()]) from error
+        around = "" if folder == Path(path) else find_common_folder(paths)
+        _refused[known] = str(error).replace(f"{folder}/{around}", f"{path}/").replace(str(folder), path)
+        raise DatabaseUnreadable(_refused[known]) from error
     except (OSError, duckdb.Error) as error:
         raise DatabaseUnreadable(f"{path} cannot be loaded: {_first_line(error)}") from error
     return loaded
+
+
+def find_date_order(table_set: str) -> str | None:
+    """The order of day and month on which the files of a folder or archive agree. Raises DatabaseUnreadable."""
+    order: str | None = json.loads(Path(readable(table_set)).with_suffix(".json").read_bytes())["dates"]
+    return order
 
 
 def _load_once(source: Path, content: tuple[object, ...], name: str, load: Callable[[Path], None]) -> str:
@@ -157,54 +178,68 @@ def _load_once(source: Path, content: tuple[object, ...], name: str, load: Calla
     return str(target)
 
 
-def _load_files(tables: Sequence[str], scratch: Path) -> None:
+def _load_all(folder: Path, paths: Sequence[str], name: str, scratch: Path) -> None:
+    from rewards.tables.load_set import load_set  # most processes only open databases
+
+    loaded = load_set(partial(_connect, scratch / "loaded"), folder, paths, name, scratch)
+    _write_told(scratch, loaded.lines, loaded.dates)
+
+
+def _load_each(folder: Path, paths: Sequence[str], scratch: Path) -> None:
+    """The earlier reading, in which no file knows of another."""
     lines = []
-    for file in map(Path, tables):
+    for file in (folder / path for path in paths):
         try:
             with tempfile.TemporaryDirectory(dir=scratch) as own:
                 told = _add_table(scratch / "loaded", file, file.stem, Path(own))
         except duckdb.InvalidInputException as error:
             raise FileUnreadable(f"{file} cannot be loaded as a table: {_first_line(error)}") from error
         lines += [f"({file.name}) {line}" for line in told]
-    (scratch / "told").write_text(json.dumps(lines), encoding="utf-8")
+    _write_told(scratch, lines)
 
 
 def load_file(file: Path, name: str, scratch: Path, text: Sequence[str] = ()) -> None:
     """Writes the database `loaded` with the table `name` into an empty folder, and `told`, the lines for the user."""
-    lines = _add_table(scratch / "loaded", file, name, scratch, text)
-    (scratch / "told").write_text(json.dumps(lines), encoding="utf-8")
+    _write_told(scratch, _add_table(scratch / "loaded", file, name, scratch, text))
+
+
+def _write_told(scratch: Path, lines: Sequence[str], dates: str | None = None) -> None:
+    (scratch / "told").write_text(json.dumps({"lines": lines, "dates": dates}), encoding="utf-8")
 
 
 def _add_table(database: Path, file: Path, name: str, scratch: Path, text: Sequence[str] = ()) -> list[str]:
     """Returns the lines for the user."""
     from rewards.tables.load import load_table  # most processes only open databases
 
-    config = {"threads": "1", "memory_limit": f"{READ_MIB}MiB"}
-    with duckdb.connect(str(database), config={**config}) as connection:
-        connection.execute("SET enable_progress_bar = false")  # it would be drawn among a command's results
-        escaped = name.replace('"', '""')
-        loaded = load_table(connection, file, f'"{escaped}"', scratch, text=text)
+    with _connect(database) as connection:
+        loaded = load_table(connection, file, identifier(name), scratch, text=text)
     return [loaded.summary, *loaded.notes]
+
+
+def _connect(database: Path) -> duckdb.DuckDBPyConnection:
+    connection = duckdb.connect(str(database), config={"threads": "1", "memory_limit": f"{READ_MIB}MiB"})
+    connection.execute("SET enable_progress_bar = false")  # it would be drawn among a command's results
+    return connection
 
 
 @cache
 def _tell(file: Path, told: Path) -> None:
     """Logs how a table was read, once in a process, also if an earlier command has loaded it."""
-    for line in json.loads(told.read_text(encoding="utf-8")):
+    for line in json.loads(told.read_text(encoding="utf-8"))["lines"]:
         logger.warning("%s %s", file, line)
 
 
 @cache
-def _tell_unread(table_set: str) -> None:
-    unread = list_unread(list_folder(table_set) if os.path.isdir(table_set) else list_archive(table_set))
-    if unread:
-        shown = ", ".join(unread[:_SHOWN_UNREAD]) + (", ..." if len(unread) > _SHOWN_UNREAD else "")
-        logger.warning("%s has other entries, which are not read: %s", table_set, shown)
+def _tell_unread(table_set: str, reading: Reading) -> None:
+    for line in describe_unread(*survey_tables(table_set)):
+        logger.warning("%s %s", table_set, line)
 
 
 @lru_cache(maxsize=512)
-def _set_key(tables: tuple[tuple[str, FileState], ...]) -> str:
-    keys = [(os.path.basename(file), _table_key(file, state)) for file, state in tables]
+def _set_key(tables: Tables) -> str:
+    """An archive has the key of its folder."""
+    around = find_common_folder([path for path, _, _ in tables])
+    keys = [(path.removeprefix(around), _table_key(file, state)) for path, file, state in tables]
     return blake2b(ascii(keys).encode(), digest_size=16).hexdigest()
 
 

@@ -5,6 +5,7 @@ reading other files. Nothing that a view computes runs here.
 """
 
 from collections.abc import Sequence
+from dataclasses import replace
 from functools import cache, lru_cache, partial
 
 import duckdb
@@ -14,6 +15,7 @@ from rewards.sql.duckdb import made
 from rewards.sql.duckdb.files import State, located, opened
 from rewards.sql.examples import table_examples
 from rewards.sql.schema import Column, DatabaseSchema, ForeignKey, Qualified, Table, fold, identifier, write_parts
+from rewards.tables.limits import PART_OF
 
 _OWN = "database_name = current_database()"
 _COLUMNS = (
@@ -79,7 +81,12 @@ def read_schema(database: str) -> DatabaseSchema:
 @lru_cache(maxsize=512)
 def _schema(path: str, state: State) -> DatabaseSchema:
     with opened(path) as connection:
-        return DatabaseSchema(tables=_tables(connection))
+        found = _tables(connection)
+    parts = [table for table in found if table.comment.startswith(PART_OF)]
+    return DatabaseSchema(
+        tables=tuple(table for table in found if not table.comment.startswith(PART_OF)),
+        parts=tuple(replace(part, comment="", part_of=part.comment.removeprefix(PART_OF)) for part in parts),
+    )
 
 
 def _tables(connection: duckdb.DuckDBPyConnection) -> tuple[Table, ...]:
@@ -169,4 +176,4 @@ def columns_read(database: str, sql: str) -> frozenset[tuple[str, str]] | None:
     with opened(database) as connection:
         if not _binds(connection, sql):
             return None
-    return columns_of(sql, schema.tables, "duckdb")
+    return columns_of(sql, (*schema.tables, *schema.parts), "duckdb")

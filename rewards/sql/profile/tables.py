@@ -6,7 +6,8 @@ from dataclasses import replace
 from functools import cached_property, lru_cache
 from pathlib import Path
 
-from rewards.sql.files import located, on_server
+from conf.reading import current_reading
+from rewards.sql.files import is_table_set, located, on_server
 from rewards.sql.probe import Probe
 from rewards.sql.profile.products import COMPARED_ROWS, Numbers, find_factors
 from rewards.sql.profile.sample import Sample, draw_sample, read_distinct, read_filled, read_shapes
@@ -38,8 +39,9 @@ def profile_table(table: Table, probe: Probe) -> dict[str, ColumnProfile]:
 class _Profiler:
     """The profiles of one table in one state."""
 
-    def __init__(self, table: Table, settings: TableSettings) -> None:
-        self._table, self._settings = table, settings
+    def __init__(self, table: Table, settings: TableSettings, order: str | None = None) -> None:
+        """`order` is that of the dates in the other files of its folder."""
+        self._table, self._settings, self._order = table, settings, order
         self._sample: Sample | None = None
         self._profiles: dict[str, ColumnProfile] = {}
         self._sampled: dict[str, ColumnProfile] = {}
@@ -91,9 +93,11 @@ class _Profiler:
         return rare
 
     def _find_order(self) -> str | None:
-        """Returns the order of day and month on which the table's other dates agree."""
+        """Returns the order of day and month on which the table's other dates agree, or else those of its folder."""
         forms = (self._judge_sample(column).date_form for column in self._table.columns)
         orders = {form.order for form in forms if form and form.order and not form.is_ambiguous}
+        if not orders:
+            return self._order
         return orders.pop() if len(orders) == 1 else None
 
     @cached_property
@@ -118,9 +122,10 @@ def _open_profiler(table: Table, probe: Probe) -> _Profiler:
     database = probe.query.database
     if on_server(database):
         return _keep_profiler(database, table, time.monotonic() // KEPT_S)
-    source = find_table_file(database, table.name) or database
-    companions = (settings_file(source), Path(f"{database}-wal"), Path(f"{database}.wal"))
-    state = located(source), *(located(file) for file in companions if file.is_file())
+    if is_table_set(database):
+        return _keep_profiler(database, table, probe.dialect.content_key(database))
+    companions = (settings_file(database), Path(f"{database}-wal"), Path(f"{database}.wal"))
+    state = current_reading(), located(database), *(located(file) for file in companions if file.is_file())
     return _keep_profiler(database, table, state)
 
 
@@ -128,4 +133,9 @@ def _open_profiler(table: Table, probe: Probe) -> _Profiler:
 def _keep_profiler(database: str, table: Table, state: object) -> _Profiler:
     """`state` is part of the cache's key."""
     file = find_table_file(database, table.name)
-    return _Profiler(table, read_settings(file) if file else TableSettings())
+    settings = read_settings(file) if file else TableSettings()
+    if not is_table_set(database):
+        return _Profiler(table, settings)
+    from rewards.sql.duckdb.files import find_date_order  # it imports DuckDB
+
+    return _Profiler(table, settings, find_date_order(database))

@@ -5,6 +5,7 @@ from datetime import date
 import duckdb
 import pytest
 
+from conf.reading import use_reading
 from rewards.tables.derived import find_derivation
 from rewards.tables.derived_columns import SAMPLED_TEXTS
 from rewards.tables.load import load_table
@@ -38,8 +39,63 @@ def derive(written, name="x", **settings):
         ("Ann Lee (14)|Round 3|Euro 2004 qualifying|Route 5 or 6", [14, 3, 2004, None]),
     ],
 )
-def test_a_text_gives_its_number(written, numbers):
+@pytest.mark.parametrize("reading", ["0.8.0", "0.9.0"])
+def test_a_text_gives_its_number(written, numbers, reading):
+    use_reading(reading)
     assert derive(written) == {"number": numbers}
+
+
+@pytest.mark.parametrize(
+    ("written", "numbers"),
+    [
+        ("950|1.2K|15K|640|87K", [950, 1200, 15_000, 640, 87_000]),
+        ("300k|1.2m|2bn|-4k", [300_000, 1_200_000, 2 * 10**9, -4000]),
+        ("1.5M|20M", [1_500_000, 20_000_000]),
+        ("950 views|1.2K views|3M views|1 view", [950, 1200, 3_000_000, 1]),
+        ("$25/hr|$52K/yr|€28/hr|$30/hr", [25, None, None, 30]),
+        ("1,000+|50,000+|5", [1000, 50_000, 5]),
+        ("10K+|500K+|1M+", [10_000, 500_000, 10**6]),
+        ("1,5 Mio.|300 Tsd.|900", [1_500_000, 300_000, 900]),
+        ("2万|950|1.5億", [20_000, 950, 150_000_000]),
+        ("2 Million|3 lakhs|900", [2 * 10**6, 300_000, 900]),
+        ("5 (million)|7 (million)|900", [5 * 10**6, 7 * 10**6, 900]),
+        ("1.2m|3.4m|950", [1.2, 3.4, None]),
+        ("2 mil|3 mil|95000", [2, 3, None]),
+        ("100m|200m|5km", [100, 200, None]),
+        ("273 K|300 K", [273, 300]),
+        ("12%|40%|0.5|0", [12, 40, None, 0]),
+        ("9 kg|12|30 kg", [9, 12, 30]),
+        ("12.5° S|3.2° N|0°", [-12.5, 3.2, 0]),
+        ("74°30′W|2°15′36″ E", [-74.5, 2.26]),
+        ("33.9S|N 48.1|1.3 North", [-33.9, 48.1, 1.3]),
+        ("5 W|60 W", [5, 60]),
+        ("44 BC|AD 79|1,200 BCE|1066", [-44, 79, -1200, 1066]),
+        ("▲ 3|▼ 5|▲ 1", [3, -5, 1]),
+        ("up 3|down 5|up 1", [3, None, 1]),
+        ("100 CR|50 DR|20 CR", [100, None, 20]),
+        ("20° C|70° F|22° C", [20, None, 22]),
+        ("25 USD per hour|52000 USD per year|30 USD per hour", [25, None, 30]),
+        ("$25 (hourly)|$52,000 (yearly)|$30 (hourly)", [25, None, 30]),
+        ("5 million USD|2 million EUR|7 million USD", [5 * 10**6, None, 7 * 10**6]),
+        ("5 USD|6 CAD|7 USD", [5, None, 7]),
+        ("3 Minutes|20 Seconds|4 Minutes", [3, None, 4]),
+        ("5 MWh|6 mWh|7 MWh", [5, None, 7]),
+        ("8.95 m WR|8.90 m|8.86 m", [8.95, 8.9, 8.86]),
+    ],
+)
+def test_a_number_keeps_its_scale_sign_and_unit(written, numbers):
+    assert derive(written) == {"number": numbers}
+
+
+def test_a_range_keeps_its_scale_and_unit():
+    assert derive("1-2 million|500-900") == {"first": [10**6, 500], "second": [2 * 10**6, 900]}
+    assert derive("3-5 years|6-9 months|1-2 years") == {"first": [3, None, 1], "second": [5, None, 2]}
+
+
+def test_the_earlier_reading_keeps_its_numbers():
+    use_reading("0.8.0")
+    assert derive("950|1.2K|15K") == {"number": [950, 1.2, 15]}
+    assert derive("12.5° S|3.2° N") == {"number": [12.5, 3.2]}
 
 
 @pytest.mark.parametrize(

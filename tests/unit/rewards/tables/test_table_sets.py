@@ -24,7 +24,7 @@ from rewards.sql.profile.tables import profile_column
 from rewards.sql.query import Query
 from rewards.sql.reader import Reader
 from rewards.sql.table_sets import list_database_files, list_tables
-from rewards.tables import folders
+from rewards.tables import folders, layout
 from rollout.short.learned import read_graph
 
 FILES = {
@@ -126,22 +126,22 @@ def test_a_profile_follows_the_settings_of_its_table(farm, kind, pool):
     [
         ("Hives.tsv", "two files for one table"),
         ("farm.sqlite", "holds the database farm.sqlite"),
-        ("empty.csv", r"farm(\.zip)?/empty.csv holds no table"),
-        ("empty.parquet", r"farm(\.zip)?/empty.parquet cannot be loaded"),
+        ("cut.csv.gz", r"farm(\.zip)?/cut.csv.gz is damaged"),
+        ("cut.parquet", r"farm(\.zip)?/cut.parquet cannot be loaded"),
         ("two\nlines.csv", "rename it"),
     ],
 )
 def test_a_file_that_does_not_fit_is_named(farm, kind, name, message):
-    (farm / name).touch()
+    (farm / name).write_text("PAR1")
     with pytest.raises(QuorumError, match=message):
         check_database(pack(farm, kind))
 
 
 def test_other_folders_keep_their_meaning(farm):
-    with pytest.raises(QuorumError, match="is a folder without a file"):
-        check_database(farm.parent)
     assert instance_files(farm.parent, "farm", SUFFIXES) == ()
     (farm / "farm.sqlite").touch()
+    with pytest.raises(QuorumError, match="holds the database farm.sqlite"):
+        check_database(farm.parent)
     assert instance_files(farm.parent, "farm", SUFFIXES) == (str(farm / "farm.sqlite"),)
 
 
@@ -160,7 +160,7 @@ def test_a_folder_has_its_name_and_files_however_it_is_written(farm, monkeypatch
     assert list_database_files(farm) == [farm / name for name in FILES]
 
 
-def test_members_are_unpacked_under_their_bare_names(tmp_path):
+def test_members_are_unpacked_inside_their_folder(tmp_path):
     with zipfile.ZipFile(tmp_path / "farm.zip", "w") as archive:
         for name in ("../a.csv", f"{tmp_path}/b.csv", "export\\c.csv", "__MACOSX/d.csv"):
             archive.writestr(name, "x\n1\n")
@@ -173,7 +173,7 @@ def test_members_are_unpacked_under_their_bare_names(tmp_path):
 
 def test_a_link_in_an_archive_is_refused(farm):
     (farm / "link.csv").symlink_to("hives.csv")
-    with pytest.raises(QuorumError, match="link in place of link.csv"):
+    with pytest.raises(QuorumError, match="link in place of farm/link.csv"):
         check_database(pack(farm, "tar"))
 
 
@@ -189,8 +189,10 @@ def test_an_archive_that_is_cut_off_loses_no_table_in_silence(tmp_path, size):
         check_database(tmp_path / "farm.tar")
 
 
-@pytest.mark.parametrize(("limit", "message"), [("MAX_BYTES", "name the folder"), ("MAX_TABLES", "has 2 tables")])
-def test_an_archive_has_limits(farm, monkeypatch, limit, message):
-    monkeypatch.setattr(folders, limit, 1)
+@pytest.mark.parametrize(
+    ("module", "limit", "message"), [(folders, "MAX_BYTES", "name the folder"), (layout, "MAX_TABLES", "has 2 tables")]
+)
+def test_an_archive_has_limits(farm, monkeypatch, module, limit, message):
+    monkeypatch.setattr(module, limit, 1)
     with pytest.raises(QuorumError, match=message):
         check_database(pack(farm, "zip"))

@@ -72,6 +72,9 @@ def write_csv(folder: Path, header: list[str], rows: list[list], draw: Random) -
         return missing if cell is None else cell.strftime(days) if isinstance(cell, date) else str(cell)
 
     lines = [header, *([*map(write, row)] for row in rows)]
+    if missing == "NA" and any(None in row for row in rows):  # it is the file's marker, also among its names
+        for row in rows:
+            row[0] = None if row[0] == "NA" else row[0]
     for blank in draw.sample([[], ["  "], [""] * len(header)], draw.randint(0, 2)):
         lines.insert(draw.randint(1, len(lines)), blank)
     lines = draw.choice([[], [["Stock report"], []], [["Stock report", "", "", "", ""]]]) + lines
