@@ -133,7 +133,9 @@ def count_words(task: SqlTask, answer: VotedAnswer | NoAnswer, lookup: Lookup) -
     texts = [mention.written for mention in lookup.find_values(task) if mention.kind == "text"]
     if isinstance(answer, VotedAnswer) and any(cell for row in answer.execution.rows for cell in row):
         # The look-up reads only some columns. A text with which the query finds something is stored too.
-        texts += [token.text for token in dialect_of(task).lex(answer.plain_sql) or [] if token.kind == "string"]
+        respelled = answer.written_sql if "spelling" in answer.rules else None  # as Sunday is to Sun
+        for sql in filter(None, (answer.plain_sql, respelled)):
+            texts += [token.text for token in dialect_of(task).lex(sql) or [] if token.kind == "string"]
     values = {word[:STEM] for word in text_key(" ".join(texts)).split()}
     vocabulary = lookup.vocabulary(dialect_of(task).schema(task.databases[0]))
     unknown = {text_key(word)[:STEM] for word in vocabulary.find_unknown(task.question, task.evidence, texts)}

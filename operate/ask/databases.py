@@ -12,12 +12,13 @@ from conf.errors import QuorumError
 from conf.events import showing_file_notes
 from conf.paths import plain_path
 from conf.terminal import say
+from operate.ask.keys import describe_keys
 from operate.ask.project import find_database
 from records.bucket.database import fetch_database
 from rewards.sql.dialect import dialect_named
-from rewards.sql.files import TABLE_SUFFIXES, describe_absence, engine_of, is_table_set, on_server
-from rewards.sql.keys import Key, infer_set_keys
+from rewards.sql.files import TABLE_SUFFIXES, describe_absence, engine_of, is_single_table, is_table_set, on_server
 from rewards.sql.schema import DatabaseUnreadable
+from rewards.tables.layout import strip_endings
 
 _NAMED = re.compile(r"([\w.-]+)=(.+)", re.DOTALL)
 
@@ -25,10 +26,10 @@ _NAMED = re.compile(r"([\w.-]+)=(.+)", re.DOTALL)
 @contextmanager
 def as_df(file: Path) -> Iterator[Path]:
     """A name for a file with one table under which queries call this table `df`. Raises QuorumError."""
-    if file.suffix.lower() not in TABLE_SUFFIXES or not file.is_file():
+    if not is_single_table(file) or not file.is_file():
         raise QuorumError(f"--table {file}: a file expected whose name ends in {', '.join(TABLE_SUFFIXES)}")
     with tempfile.TemporaryDirectory(prefix="quorum-table-") as folder:
-        link = Path(folder) / f"df{file.suffix}"
+        link = Path(folder) / f"df{file.name.removeprefix(strip_endings(file.name))}"
         link.symlink_to(file.absolute())
         yield link
 
@@ -41,7 +42,7 @@ def check_database(file: Path) -> None:
         with showing_file_notes(say):
             schema = dialect_named(engine_of(file)).schema(str(file))
         if is_table_set(file):
-            _tell_keys(file, infer_set_keys(str(file), dialect_named(engine_of(file))))
+            _tell(describe_keys(file))
     except DatabaseUnreadable as error:
         raise QuorumError(f"--db: {error}") from error
     if not schema.tables:
@@ -49,9 +50,9 @@ def check_database(file: Path) -> None:
 
 
 @cache  # a program has its database checked for each question
-def _tell_keys(table_set: Path, keys: tuple[Key, ...]) -> None:
-    joins = [f"{key.child}.{own} = {key.parent}.{other}" for key in keys for own, other in key.columns]
-    say(f"keys inferred for {table_set}: {', '.join(joins) or 'none'}")
+def _tell(lines: tuple[str, ...]) -> None:
+    for line in lines:
+        say(line)
 
 
 def name_databases(words: Sequence[str], project: str | None = None) -> dict[str, Path]:

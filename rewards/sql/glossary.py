@@ -4,6 +4,7 @@ Both stand in the edited semantic model, which is shop.semantic.yaml beside shop
 rollout/semantic/edited.py.
 """
 
+import math
 import os
 import re
 from collections.abc import Iterable, Iterator, Mapping
@@ -46,6 +47,24 @@ class Join(Section):
     """Share of the references that find no row."""
 
     @property
+    def equalities(self) -> frozenset[frozenset[tuple[str, str]]]:
+        """The folded (table, column) pairs that it makes equal: the same for a join and for its reverse."""
+        pairs = (((self.table, own), (self.to, other)) for own, other in self.columns.items())
+        return frozenset(frozenset((fold(table), fold(column)) for table, column in pair) for pair in pairs)
+
+    @property
+    def line(self) -> str:
+        """As a user writes it below `joins:`.
+
+        >>> Join(table="dog", to="owner", columns={"owner_id": "no"}).line
+        "- {table: dog, to: owner, columns: {owner_id: 'no'}}"
+        """
+        columns = {str(own): str(other) for own, other in self.columns.items()}
+        parts = {"table": str(self.table), "to": str(self.to), "columns": columns}
+        text = yaml.safe_dump(parts, default_flow_style=True, sort_keys=False, allow_unicode=True, width=math.inf)
+        return f"- {text.strip()}"
+
+    @property
     def text(self) -> str:
         return f"{self.table}({', '.join(self.columns)}) -> {self.to}({', '.join(self.columns.values())})"
 
@@ -60,6 +79,8 @@ class Stated(Section):
     glossary: dict[str, str] = Field(default_factory=dict)
     """For each term, the SQL expression or condition that it means."""
     joins: tuple[Join, ...] = ()
+    not_joins: tuple[Join, ...] = ()
+    """Keys along which no tables are to be joined, in either direction."""
     entities: tuple[dict[str, Any], ...] = ()
 
 
@@ -73,6 +94,14 @@ def file_beside(database: str) -> Path | None:
     found = next(map(Path, filter(os.path.isfile, names)), None)
     _name_unread_files(Path(database), found)
     return found
+
+
+def name_file_beside(database: str) -> Path | None:
+    """Where a database has its edited semantic model, or would have it. None for one on a server."""
+    if on_server(database):
+        return None
+    whole = os.path.abspath(database)
+    return file_beside(database) or Path((whole if os.path.isdir(whole) else os.path.splitext(whole)[0]) + SUFFIX)
 
 
 @lru_cache(maxsize=4096)  # a folder is listed once, and not for each prompt
@@ -107,8 +136,8 @@ def read_parts(file: Path) -> dict[str, Any]:
         raise ValueError(f"a part stands twice among {', '.join(values)}: keep one")
     if unknown := next((name for name in values if fold_key(name) not in Stated.model_fields), None):
         raise ValueError(
-            f"{unknown[:80]!r} is no part of a semantic model, which has glossary, joins and entities: terms stand "
-            "below `glossary:`, indented"
+            f"{unknown[:80]!r} is no part of a semantic model, which has glossary, joins, not_joins and entities: "
+            "terms stand below `glossary:`, indented"
         )
     terms = parts.get("glossary") or {}
     if not isinstance(terms, dict):
@@ -144,7 +173,10 @@ def _checked(file: Path, content: bytes, schema: DatabaseSchema, engine: str) ->
         raise QuorumError(f"{file}: {first_line(error, otherwise='it cannot be read')}") from error
     for fault in glossary_faults(found.glossary, schema, dialect):
         raise QuorumError(f"{file}: {fault}")
-    for join in found.joins:
+    removed = {join.equalities for join in found.not_joins}
+    if both := next((join for join in found.joins if join.equalities in removed), None):
+        raise QuorumError(f"{file}: {both.text} stands below both joins and not_joins: keep one")
+    for join in (*found.joins, *found.not_joins):
         for table, columns in ((join.table, join.columns.keys()), (join.to, join.columns.values())):
             for fault in unknown_names(table, columns, schema):
                 raise QuorumError(f"{file}: the join of {join.table} to {join.to}: {fault}")
@@ -178,7 +210,7 @@ def glossary_faults(glossary: Mapping[str, str], schema: DatabaseSchema, dialect
 
 def unknown_names(table: str, columns: Iterable[str], schema: DatabaseSchema) -> Iterator[str]:
     """One sentence if the schema lacks the table, or else one for each column that the table lacks."""
-    known = {fold(one.name): [fold(column.name) for column in one.columns] for one in schema.tables}
+    known = {fold(one.name): [fold(column.name) for column in one.columns] for one in (*schema.tables, *schema.parts)}
     if (own := known.get(fold(table))) is None:
         yield f"there is no table {table}{_nearest(table, known)}"
     else:
@@ -191,7 +223,7 @@ def _nearest(name: str, known: Iterable[str]) -> str:
 
 def undeclared(joins: Iterable[Join], schema: DatabaseSchema) -> list[Join]:
     """The joins that are no foreign keys, with their names as the schema writes them. All names must be known."""
-    tables, found = {fold(table.name): table for table in schema.tables}, list[Join]()
+    tables, found = {fold(table.name): table for table in (*schema.tables, *schema.parts)}, list[Join]()
     for join in joins:
         child, parent = tables[fold(join.table)], tables[fold(join.to)]
         declared = {(fold(key.column), fold(key.other_table), fold(key.other_column)) for key in child.foreign_keys}

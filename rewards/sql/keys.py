@@ -1,13 +1,15 @@
 """The one graph of keys of a database: the pairs of columns along which its tables are joined.
 
 A key is declared in the schema, stated in the semantic model beside the database, seen in the user's gold queries, or
-inferred from names and contents. None of them proves that every reference finds a row.
+inferred from names and contents. None of them proves that every reference finds a row. The semantic model can also
+remove a key.
 """
 
 from collections.abc import Iterable, Iterator, Sequence, Set
-from dataclasses import dataclass
+from dataclasses import dataclass, field, replace
 from functools import lru_cache
 
+from conf.reading import reads_as_earlier
 from conf.schema.reward import BudgetConfig
 from rewards.sql.dialect import Dialect
 from rewards.sql.executor import ExecutorPool
@@ -18,6 +20,7 @@ from rewards.sql.inference import Reference, find_namesakes, find_references
 from rewards.sql.probe import Probe
 from rewards.sql.query import Query
 from rewards.sql.schema import DatabaseSchema, ForeignKey, Table, fold
+from rewards.sql.set_keys.findings import Finding
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -33,6 +36,10 @@ class Key:
     columns: tuple[tuple[str, str], ...]
     """Pairs of the child's and the parent's column."""
     inferred: bool = False
+    is_counted: bool = field(default=False, compare=False, repr=False)
+    """The inference has read all rows of the parent, and no two agree in its columns."""
+    has_copies: bool = field(default=False, compare=False, repr=False)
+    """The inference has found rows that the parent has more than once. Without these copies it would be unique."""
 
     def other(self, table: str) -> str:
         return self.parent if table == self.child else self.child
@@ -53,20 +60,73 @@ def read_keys(
     """The declared keys, then the stated ones, then those `seen` in gold queries, then with `infer` the inferred ones.
     A key that is there already, in either direction, is not added again. Nor is a seen one whose tables or columns the
     database lacks. Only inference reads rows, through `infer`, once for each content. A folder or archive
-    of tables can declare no keys, so it always gets the inferred ones.
+    of tables can declare no keys, so it always gets the inferred ones. Those that the user has removed are left out.
 
     Raises DatabaseUnreadable, and QuorumError for a semantic model that does not fit the database.
     """
     schema = dialect.schema(database)
     found = [*declared_keys(schema), *stated_keys(database, dialect), *_keep_existing(seen, schema)]
     if is_table_set(database):
-        found += infer_set_keys(database, dialect)
+        found += _drop_corrected(infer_set_keys(database, dialect), stated_keys(database, dialect))
     elif infer is not None:
         found += infer_keys(schema, infer)
     keys: dict[object, Key] = {}
     for key in found:
         keys.setdefault(key.equalities, key)
-    return tuple(keys.values())
+    return drop_removed(keys.values(), database, dialect)
+
+
+def drop_removed(keys: Iterable[Key], database: str, dialect: Dialect) -> tuple[Key, ...]:
+    """Without the `not_joins` of the edited semantic model beside the database. Raises QuorumError."""
+    found = stated(database, dialect)
+    removed = {join.equalities for join in found.not_joins} if found else set()
+    return tuple(key for key in keys if not removed or key.equalities not in removed)
+
+
+def _drop_corrected(inferred: Sequence[Key], own: Sequence[Key]) -> Sequence[Key]:
+    """Where the user has said what some columns refer to, they refer to nothing else."""
+    if reads_as_earlier():
+        return inferred
+    given = {(key.child, frozenset(column for column, _ in key.columns)) for key in own}
+    return [key for key in inferred if (key.child, frozenset(column for column, _ in key.columns)) not in given]
+
+
+def has_searched_keys(database: str) -> bool:
+    """Whether set_keys/ has looked at all columns of a database, so that no simpler inference must overrule it."""
+    return not reads_as_earlier() and is_table_set(database)
+
+
+def list_findings(database: str) -> tuple[Finding, ...]:
+    """What set_keys/ says of a database; nothing where it does not look. Raises DatabaseUnreadable."""
+    if not has_searched_keys(database):
+        return ()
+    from rewards.sql.set_keys.search import find_set_keys  # it imports DuckDB, which other databases do not need
+
+    return find_set_keys(database)
+
+
+def to_key(finding: Finding) -> Key:
+    return Key(
+        child=fold(finding.child),
+        parent=fold(finding.parent),
+        columns=finding.columns,
+        inferred=True,
+        is_counted=finding.is_unique,
+        has_copies=finding.has_copies,
+    )
+
+
+def give_to_parts(keys: Sequence[Key], schema: DatabaseSchema, named: Set[str]) -> tuple[Key, ...]:
+    """The keys for a query with these folded names: a file that it names stands for the table that unites several."""
+    found = list(keys)
+    if not schema.parts:
+        return tuple(found)
+    for part in (part for part in schema.parts if fold(part.name) in named):
+        name, whole = fold(part.name), fold(part.part_of)
+        found += [replace(key, child=name) for key in found if key.child == whole]
+        found += [replace(key, parent=name) for key in found if key.parent == whole]
+    unnamed = {fold(part.part_of) for part in schema.parts if fold(part.name) in named} - named
+    return tuple(key for key in _keep_existing(found, schema) if unnamed.isdisjoint((key.child, key.parent)))
 
 
 @lru_cache(maxsize=16)  # each reply in the short form asks
@@ -92,7 +152,9 @@ def infer_keys_between(tables: Sequence[Table], probe: Probe) -> tuple[Key, ...]
 
 
 def infer_set_keys(table_set: str, dialect: Dialect) -> tuple[Key, ...]:
-    """The keys of a folder or archive, under one budget for all callers. Raises DatabaseUnreadable."""
+    """The keys of a folder or archive, the same for all callers. Raises DatabaseUnreadable."""
+    if has_searched_keys(table_set):
+        return tuple(to_key(found) for found in list_findings(table_set) if not found.objection)
     budget = grow_budget(BudgetConfig(), table_set, measure_file_mib)
     query = Query(database=table_set, sql="", budget=budget, dialect=dialect.name)
     with ExecutorPool(1) as pool:  # it starts no process if the keys of this content are known
@@ -164,9 +226,10 @@ def _keep_existing(keys: Iterable[Key], schema: DatabaseSchema) -> Iterator[Key]
         pairs = [((key.child, fold(own)), (key.parent, fold(other))) for own, other in key.columns]
         if all(own in stored and other in stored for own, other in pairs):
             columns = tuple((stored[own], stored[other]) for own, other in pairs)
-            yield Key(child=key.child, parent=key.parent, columns=columns, inferred=key.inferred)
+            yield replace(key, columns=columns)
 
 
 @lru_cache(maxsize=16)
 def _spell_columns(schema: DatabaseSchema) -> dict[tuple[str, str], str]:
-    return {(fold(table.name), fold(one.name)): one.name for table in schema.tables for one in table.columns}
+    tables = (*schema.tables, *schema.parts)
+    return {(fold(table.name), fold(one.name)): one.name for table in tables for one in table.columns}

@@ -21,11 +21,13 @@ def read_model(database: str, dialect: Dialect) -> SemanticModel:
     schema = dialect.schema(database)
     if (found := stated(database, dialect)) is None:
         return semantic_model(schema)
-    parts = found.model_dump()
+    parts = found.model_dump(exclude={"not_joins"})
     if not found.entities:
         derived = semantic_model(schema)
         added = (join.model_dump() for join in undeclared(found.joins, schema))
-        parts |= {"entities": derived.entities, "joins": (*derived.joins, *added)}
+        removed = {join.equalities for join in found.not_joins}
+        kept = (join for join in derived.joins if join.equalities not in removed)
+        parts |= {"entities": derived.entities, "joins": (*kept, *added)}
     try:
         model = SemanticModel.model_validate(parts)
     except ValueError as error:

@@ -1,6 +1,7 @@
 """Checks the tables that an expansion adds between the listed ones. The rules are those of a repair.
 
-Nothing is executed, so only primary keys and the targets of declared foreign keys count as unique.
+Nothing is executed, so only these count as unique: primary keys, the targets of declared foreign keys, and those whose
+rows have been counted.
 """
 
 from collections.abc import Sequence
@@ -29,12 +30,12 @@ def add_tables(
     missing = dict.fromkeys(name for key in keys for name in (key.child, key.parent) if name not in by_name)
     if not missing:
         return []
-    tables = {fold(table.name): table for table in catalog.schema.tables}
+    tables = {fold(table.name): table for table in (*catalog.schema.tables, *catalog.schema.parts)}
     added = {name: catalog.source(tables[name], sources) for name in missing}
     for key in keys:
         if key.child in added or key.parent in added:
             _check_role(key, graph)
-    if not graph.may_repeat and repeats_rows(_join(select, sources, by_name | added, keys, catalog)):
+    if not graph.may_repeat and repeats_rows(_join(select, sources, by_name | added, keys, catalog, graph)):
         raise RepeatsRows(" and ".join(tables[name].name for name in added))
     return [tables[name] for name in added]
 
@@ -55,7 +56,12 @@ def _check_role(key: Key, graph: JoinGraph) -> None:
 
 
 def _join(
-    select: exp.Select, written: Sequence[Source], by_name: dict[str, Source], keys: Sequence[Key], catalog: Catalog
+    select: exp.Select,
+    written: Sequence[Source],
+    by_name: dict[str, Source],
+    keys: Sequence[Key],
+    catalog: Catalog,
+    graph: JoinGraph,
 ) -> JoinedSelect:
     added = [one for one in by_name.values() if one.node is None]
 
@@ -64,7 +70,8 @@ def _join(
         return (found[0], fold(column.name)) if found else None
 
     def is_unique(table: Table, names: frozenset[str]) -> bool:
-        referred = (key for key in declared_keys(catalog.schema) if key.parent == fold(table.name))
+        unique = (*declared_keys(catalog.schema), *(key for key in graph.keys if key.is_counted))
+        referred = (key for key in unique if key.parent == fold(table.name))
         return any({fold(other) for _, other in key.columns} <= names for key in referred)
 
     links = [frozenset((by_name[key.child], by_name[key.parent])) for key in keys]

@@ -43,7 +43,9 @@ def expand(reply: str, catalog: Catalog, graph: JoinGraph, settle: Settle | None
                 raise NotShort("its list of tables belongs to no SELECT")
             sources = sources_of(selects[span[0]], catalog, Text(sql=text, dialect=catalog.dialect.name))
             listed = _name_listed(sources[: len(between) + 1])
-            settled = settle(selects[span[0]], sources, listed, graph) if settle else graph
+            settled = graph.give_to_parts(catalog.schema, listed)
+            if settle:
+                settled = settle(selects[span[0]], sources, listed, settled)
             _join(selects[span[0]], sources, listed, span, pieces, catalog, settled)
     return pieces.printed(for_policy=False)
 
@@ -110,7 +112,7 @@ def _join(
 ) -> None:
     """Replaces the list, which holds the first sources, by its joins."""
     keys = graph.connect(listed)
-    tables = {fold(table.name): table for table in catalog.schema.tables}
+    tables = {fold(table.name): table for table in (*catalog.schema.tables, *catalog.schema.parts)}
     added = add_tables(select, sources, keys, catalog, graph)
     _qualify(select, sources, added, keys, pieces, catalog)
     pieces.replace(span, _write_from(listed[0], keys, tables, catalog))

@@ -9,9 +9,9 @@ from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 
 from rewards.sql.gold_joins import Place
-from rewards.sql.keys import Key
+from rewards.sql.keys import Key, give_to_parts
 from rewards.sql.repair.keys import describe_key
-from rewards.sql.schema import fold
+from rewards.sql.schema import DatabaseSchema, fold
 from rollout.short.tokens import NotShort
 from rollout.short.ways import Way, choose_ways, find_shared_child, find_siblings, skips_parent
 
@@ -85,6 +85,14 @@ class JoinGraph:
         seen = sum(key not in dropped for key in self.keys[: self.seen])
         ways = self.ways and tuple(way for way in self.ways if set(way.keys).isdisjoint(dropped))
         return replace(self, keys=keys, seen=seen, ways=ways)
+
+    def give_to_parts(self, schema: DatabaseSchema, tables: Collection[str]) -> "JoinGraph":
+        """The graph for a list of tables that may name single files of a united table."""
+        if not any(fold(part.name) in tables for part in schema.parts):
+            return self
+        keys = give_to_parts(self.keys, schema, set(tables))
+        kept = self.drop_keys([key for key in self.keys if key not in keys])
+        return replace(kept, keys=keys)
 
     def _check_added_parents(self, keys: Sequence[Key], tables: Collection[str]) -> None:
         """No unlisted parent joins two tables that no gold joins so, if the golds' keys give them a shared child."""

@@ -11,18 +11,31 @@ from functools import partial
 
 from sqlglot import exp
 
+from conf.reading import reads_as_earlier
 from rewards.carriers import Execution
 from rewards.sql.executor import ExecutorPool
-from rewards.sql.keys import Key, infer_keys, infer_keys_between
+from rewards.sql.keys import (
+    Key,
+    declared_keys,
+    drop_removed,
+    has_searched_keys,
+    infer_keys,
+    infer_keys_between,
+    list_findings,
+    to_key,
+)
 from rewards.sql.probe import Probe
 from rewards.sql.query import Query
 from rewards.sql.repair import Repair, Repaired, repair_query
+from rewards.sql.repair.facts import Facts
 from rewards.sql.repair.keys import component_of, describe_key
 from rewards.sql.repair.scopes import Catalog, Source
+from rewards.sql.set_keys.findings import OWN_NUMBERS
 from rollout.short.added import add_tables
 from rollout.short.expand import expand
 from rollout.short.graph import JoinGraph, NoKey, RepeatsRows, SeveralKeys
 from rollout.short.learned import read_graph
+from rollout.short.named_keys import find_named_keys
 from rollout.short.roles import rate_path
 from rollout.short.tokens import NotShort
 
@@ -38,6 +51,8 @@ class Guess:
     sql: str
     changes: tuple[str, ...]
     """What was guessed, in words for the user; at least one. They contain names of the database."""
+    is_proven: bool = False
+    """The rows have settled all that the graph left open."""
 
 
 def repair_reply(
@@ -58,7 +73,11 @@ def repair_reply(
         if joined.execution.status == "ok":
             changes = (*guess.changes, *joined.changes)
             found = Repair(
-                sql=joined.sql, execution=joined.execution, changes=changes, untranslated=joined.untranslated
+                sql=joined.sql,
+                execution=joined.execution,
+                changes=changes,
+                is_guess=joined.is_guess or not guess.is_proven,
+                untranslated=joined.untranslated,
             )
             return replace(joined, original=query.sql, before=execution, repairs=(found,))
     return repair(query, executors, execution=execution)
@@ -74,7 +93,8 @@ def guess_joins(reply: str, probe: Probe, learned: str | None = None) -> Guess |
         sql = expand(reply, guesser.catalog, read_graph(learned, database, dialect), guesser.settle)
     except NotShort:
         return None
-    return Guess(sql=sql, changes=tuple(dict.fromkeys(guesser.changes))) if guesser.changes else None
+    changes = tuple(dict.fromkeys(guesser.changes or guesser.proofs))
+    return Guess(sql=sql, changes=changes, is_proven=not guesser.changes) if changes else None
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -82,12 +102,14 @@ class _Guesser:
     catalog: Catalog
     probe: Probe
     changes: list[str] = field(default_factory=list)
+    proofs: list[str] = field(default_factory=list)
 
     def settle(
         self, select: exp.Select, sources: Sequence[Source], listed: Sequence[str], graph: JoinGraph
     ) -> JoinGraph:
         """The graph that joins the listed tables in one way. Raises NotShort."""
         known, rejected = graph.keys, list[Key]()
+        between = ""
         while True:
             try:
                 keys = graph.connect(listed)
@@ -105,21 +127,46 @@ class _Guesser:
                 rejected += [key for path in several.paths for key in path if key not in best]
                 graph = graph.drop_keys(rejected)
             except RepeatsRows as repeats:
+                if counted := self._count_parents(graph.connect(listed)):
+                    graph = replace(graph, keys=tuple(counted.get(key, key) for key in graph.keys))
+                    between = repeats.between
+                    continue
                 self.changes.append(f"joined over {repeats.between}, which may repeat rows under an aggregate")
                 graph = replace(graph, may_repeat=True)
             else:
                 self.changes.extend(filter(None, (_describe_guess(key, known, rejected) for key in keys)))
+                if between:
+                    self.proofs.append(f"joined over {between}, which repeats no row")
                 return graph
+
+    def _count_parents(self, keys: Sequence[Key]) -> dict[Key, Key]:
+        """The keys whose parents the rows show to be unique, each with a copy that says so."""
+        if reads_as_earlier():
+            return {}
+        facts = Facts(catalog=self.catalog, keys=keys, seen=(), probe=self.probe)
+        counted = {}
+        for key in keys:
+            parent = self.catalog.table(key.parent)
+            is_open = not key.is_counted and key not in declared_keys(self.catalog.schema)
+            if is_open and parent is not None and facts.is_unique(parent, key.columns_of(key.parent)):
+                counted[key] = replace(key, is_counted=True)
+        return counted
 
     def _find_keys(self, listed: Sequence[Source], graph: JoinGraph) -> list[Key]:
         """Inferred keys between tables that the graph does not connect. Elsewhere the known keys hold."""
-        links = _list_links(graph.keys)
+        links, database = _list_links(graph.keys), self.probe.query.database
+        findings = list_findings(database)
+        refuted = {to_key(one).equalities for one in findings if one.objection == OWN_NUMBERS or one.has_repeats}
 
         def keep_bridges(keys: Sequence[Key]) -> list[Key]:
-            return [key for key in keys if key.parent not in component_of(key.child, list(links))]
+            allowed = [key for key in drop_removed(keys, database, self.probe.dialect) if key.equalities not in refuted]
+            return [key for key in allowed if key.parent not in component_of(key.child, list(links))]
 
         tables = [source.table for source in listed if source.table]
-        found = keep_bridges(infer_keys(self.catalog.schema, self.probe))
+        if has_searched_keys(database):  # the rows have shown no key, but a name may
+            found = keep_bridges(find_named_keys(self.catalog.schema, graph.keys))
+        else:
+            found = keep_bridges(infer_keys(self.catalog.schema, self.probe))
         return found or keep_bridges(infer_keys_between(tables, self.probe))
 
 

@@ -83,4 +83,5 @@ def _find_place(key: Key, catalog: Catalog) -> int:
 
 
 def _list_columns(folded: str, catalog: Catalog) -> Sequence[Column]:
-    return next(table.columns for table in catalog.schema.tables if fold(table.name) == folded)
+    tables = (*catalog.schema.tables, *catalog.schema.parts)
+    return next(table.columns for table in tables if fold(table.name) == folded)

@@ -7,12 +7,16 @@ from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from difflib import get_close_matches
 
+from conf.reading import reads_as_earlier
 from rewards.carriers import SqlTask
 from rewards.sql.probe import Probe
 from rewards.sql.query import Token
+from selection.confidence.scales import find_scale
 from selection.lookup import Lookup
 from selection.lookup.literals import Columns, Literal, find_literals
 from selection.lookup.texts import HELD
+from selection.meaning.conflict import Conflict
+from selection.meaning.repeated_rows import describe_repeats
 from selection.meaning.review import Review, find_terms
 from selection.meaning.spans import is_in_other_unit
 from selection.wording import Mention, Wording, text_key
@@ -116,6 +120,9 @@ def find_doubts(task: SqlTask, lookup: Lookup, probe: Probe, review: Review | No
 
     values = review.values if review else lookup.find_values(task)
     missed = find_missed(task, values, tokens, literals)
+    if missed and not reads_as_earlier():
+        scale = find_scale(task.question, values, probe)
+        missed = [value for value in missed if value not in scale]
 
     vocabulary = lookup.vocabulary(schema)
     explained = literal_words | _collect_words([*(value.written for value in values), *find_terms(task)])
@@ -133,10 +140,20 @@ def find_doubts(task: SqlTask, lookup: Lookup, probe: Probe, review: Review | No
         unstored=tuple(_find_unstored(tokens, literals, columns, probe)),
         unknown=unknown,
         surprise=vocabulary.measure_surprise(len(unknown)),
-        conflicts=tuple(conflict.sentence for conflict in conflicts[:MOST]),
+        conflicts=(*_find_repeats(task, lookup, probe, conflicts), *(one.sentence for one in conflicts))[:MOST],
         departures=tuple(departures[:MOST]),
         respelt=tuple((value.written, min(value.stored.values())) for value in misspelt if value.written not in missed),
     )
+
+
+def _find_repeats(task: SqlTask, lookup: Lookup, probe: Probe, conflicts: Sequence[Conflict]) -> list[str]:
+    """They count against an answer, and not in the choice: a question may mean the repeated rows. The confidence of an
+    earlier project was fitted without them.
+    """
+    is_told = any(conflict.kind in ("repeated total", "copied rows") for conflict in conflicts)
+    if is_told or reads_as_earlier() or lookup.has_line(task, probe.query.sql):
+        return []
+    return describe_repeats(probe)
 
 
 def find_missed(

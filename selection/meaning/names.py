@@ -22,12 +22,12 @@ def check_names(pair: Comparison) -> Iterator[Conflict]:
     for table in names.of_table:
         place = _find_unserved(pair, stem_name(table))
         if place is not None and (_is_subject(pair, place) or not _refers_to(query, pair.stems[place])):
-            failure = f"does not read {_escape(table)}, for {{}}"
+            failure = f"does not read {_escape(names.spell_table(table))}, for {{}}"
             yield pair.object_to("name", range(place, place + 1), failure, operands=(table,))
     for table in dict.fromkeys(query.tables.values()):
         for column in sorted(f"{table}.{name}" for name in names.of_table[table]):
             if (place := _find_unserved(pair, names.stem_column(column))) is not None:
-                failure = f"lacks {_escape(column)}, for {{}}"
+                failure = f"lacks {_escape(names.spell(column))}, for {{}}"
                 yield pair.object_to("name", range(place, place + 1), failure, operands=(column,))
 
 

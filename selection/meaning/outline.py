@@ -65,6 +65,13 @@ class Names(Columns):
     def is_number(self, column: str) -> bool:
         return bool(column) and _NUMBER_TYPE.search(self._types[column]) is not None
 
+    def spell(self, column: str) -> str:
+        """A column with its table, as both are stored."""
+        return ".".join(self.declared[column])
+
+    def spell_table(self, table: str) -> str:
+        return self.declared[f"{table}.{min(self.of_table[table])}"][0]
+
     def speak(self, column: str) -> str:
         """A column's own name as words."""
         return spoken(self.declared[column][1])

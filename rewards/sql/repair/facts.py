@@ -31,6 +31,11 @@ class Facts:
             self._finds_nothing(f"SELECT 1 FROM {rows} GROUP BY {names} HAVING count(*) > 1") for rows in (first, whole)
         )
 
+    def becomes_unique(self, table: Table, columns: frozenset[str]) -> bool:
+        """`is_unique` for a repaired query, which leaves out the copies of a parent's rows (copies.py)."""
+        copied = (key for key in self.keys if key.has_copies and key.parent == fold(table.name))
+        return any(key.columns_of(key.parent) <= columns for key in copied) or self.is_unique(table, columns)
+
     def stores(self, table: Table, column: str, text: str) -> bool:
         """Whether a folded column has the text in any letter case; True as well if the budget is too small to tell."""
         name, whole = self._write_columns(table, frozenset((column,))), self.catalog.dialect.quoted(table.name)

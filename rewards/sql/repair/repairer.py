@@ -11,9 +11,10 @@ from rewards.carriers import Execution, SqlTask
 from rewards.sql.completion import LEADING_SPACE
 from rewards.sql.equality import is_trivial
 from rewards.sql.executor import ExecutorPool
-from rewards.sql.keys import Key, read_keys
+from rewards.sql.keys import Key, give_to_parts, read_keys
 from rewards.sql.probe import Probe
 from rewards.sql.query import ParseFailure, Query
+from rewards.sql.repair.copies import skip_copies
 from rewards.sql.repair.facts import Facts
 from rewards.sql.repair.periods.asked import AskedPeriod
 from rewards.sql.repair.periods.null_bounds import find_null_bound
@@ -24,6 +25,7 @@ from rewards.sql.repair.spelling import respell
 from rewards.sql.repair.text import FAULTS, Draft
 from rewards.sql.repair.translation import quote_names, translate_query
 from rewards.sql.repair.translation.comparisons import equates_day_and_period
+from rewards.sql.schema import fold
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -278,12 +280,15 @@ def _is_empty(execution: Execution) -> bool:
 
 def _mend(broken: Draft, catalog: Catalog, probe: Probe, seen: Sequence[Key]) -> Repair | None:
     """Keys are inferred, which is slow, only if those of the schema and the user do not reach a table of the query."""
-    if not selects_of(broken.sql, catalog):
+    if not (selects := selects_of(broken.sql, catalog)):
         return None
+    named = {fold(name.name) for name in selects[0].root().find_all(exp.Identifier)}
     for infer in (None, probe):
         keys = read_keys(probe.query.database, catalog.dialect, seen=seen, infer=infer)
+        keys = give_to_parts(keys, catalog.schema, named)
         try:
             drafts = rewrite_query(broken.sql, Facts(catalog=catalog, keys=keys, seen=seen, probe=probe))
+            drafts = [skip_copies(draft, catalog, keys) for draft in drafts]
             return _try([replace(one, changes=(*broken.changes, *one.changes)) for one in drafts], catalog, probe)
         except Unconnected:
             continue

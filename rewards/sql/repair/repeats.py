@@ -50,15 +50,15 @@ def repeats_rows(joined: JoinedSelect) -> bool:
 
     def is_read_once(term: frozenset[Source]) -> bool:
         starts = [component_of(one, own_links) for one in joined.sources if one in term] or [set(written)]
-        return any(_determines_all(start, joined) for start in starts)
+        return any(not find_repeating(start, joined) for start in starts)
 
-    terms = [term for one in _aggregates(joined.select) for term in _terms_of(one, joined, written)]
+    terms = [term for one in list_aggregates(joined.select) for term in _terms_of(one, joined, written)]
     if _is_aggregated_outside(joined.select):
-        terms += [frozenset(), *(term for one in joined.select.expressions for term in _split(one, joined))]
+        terms += [frozenset(), *(term for one in joined.select.expressions for term in split_terms(one, joined))]
     return not all(map(is_read_once, dict.fromkeys(terms)))
 
 
-def _aggregates(select: exp.Select) -> Iterator[exp.Expr]:
+def list_aggregates(select: exp.Select) -> Iterator[exp.Expr]:
     """The SELECT's own functions over several rows that notice a repeated one."""
     for node in select.dfs(prune=lambda node: node is not select and isinstance(node, exp.Query)):
         name = function_name(node)
@@ -73,11 +73,11 @@ def _terms_of(aggregate: exp.Expr, joined: JoinedSelect, written: frozenset[Sour
     """For each value that is aggregated, the sources that it reads. No source stands for the rows of FROM as it was
     written, which is what a count counts, whichever of their columns it names.
     """
-    terms = [term for part in aggregate.iter_expressions() for term in _split(part, joined)] or [frozenset()]
+    terms = [term for part in aggregate.iter_expressions() for term in split_terms(part, joined)] or [frozenset()]
     return [frozenset() if function_name(aggregate) == "count" and term <= written else term for term in terms]
 
 
-def _split(node: exp.Expr, joined: JoinedSelect) -> list[frozenset[Source]]:
+def split_terms(node: exp.Expr, joined: JoinedSelect) -> list[frozenset[Source]]:
     """A product is one value of its finest table, as price * quantity is. The parts of a sum are each one."""
     if isinstance(node, exp.Column | exp.Mul | exp.Div):
         read = frozenset(found[0] for one in node.find_all(exp.Column) if (found := joined.locate(one)))
@@ -86,20 +86,22 @@ def _split(node: exp.Expr, joined: JoinedSelect) -> list[frozenset[Source]]:
         return [frozenset()] if isinstance(node, exp.Query) else []
     chooses = isinstance(node, exp.Case | exp.If)
     parts = [part for part in node.iter_expressions() if not (chooses and part is node.this)]
-    return [term for part in parts for term in _split(part, joined)]
+    return [term for part in parts for term in split_terms(part, joined)]
 
 
 def _is_aggregated_outside(select: exp.Select) -> bool:
-    if any(select.args.get(clause) for clause in ("distinct", "group")) or any(_aggregates(select)):
+    if any(select.args.get(clause) for clause in ("distinct", "group")) or any(list_aggregates(select)):
         return False
     feeds = select.find_ancestor(exp.From, exp.Join, exp.CTE, exp.Select)
     if feeds is None or isinstance(feeds, exp.Select):
         return False
-    return any(any(_aggregates(other)) for other in select.root().find_all(exp.Select))
+    return any(any(list_aggregates(other)) for other in select.root().find_all(exp.Select))
 
 
-def _determines_all(start: Collection[Source], joined: JoinedSelect) -> bool:
-    """Whether within one group a row of `start` meets at most one row of every other source."""
+def find_repeating(start: Collection[Source], joined: JoinedSelect) -> dict[Source, frozenset[str]]:
+    """The sources of which a row of `start` may meet several rows within one group, each with the folded columns by
+    which it is joined to the others.
+    """
     equal, known = _read_conditions(joined)
     done = set(start)
     while left := [one for one in joined.sources if one not in done]:
@@ -110,9 +112,9 @@ def _determines_all(start: Collection[Source], joined: JoinedSelect) -> bool:
         found = [one for one, table in candidates if _covers_primary_key(table, fixed[one])]
         found = found or [one for one, table in candidates if joined.is_unique(table, fixed[one])]
         if not found:
-            return False
+            return fixed
         done.update(found)
-    return True
+    return {}
 
 
 def _read_conditions(joined: JoinedSelect) -> tuple[list[tuple[SourceColumn, SourceColumn]], set[SourceColumn]]:

@@ -70,7 +70,7 @@ class Catalog:
 
     def table(self, name: str) -> Table | None:
         """The table with this name, or else the only one with this stem, in whichever schema."""
-        found = [table for table in self.schema.tables if fold(table.name) == fold(name)]
+        found = [table for table in (*self.schema.tables, *self.schema.parts) if fold(table.name) == fold(name)]
         found = found or [
             table for table in self.schema.tables if name_stem(name_parts(table.name)[-1]) == name_stem(name)
         ]

@@ -144,7 +144,7 @@ class _Rewriter:
             links=[*links, *(condition.sources for condition in way.conditions)],
             equal=[pair for condition in way.conditions for pair in condition.pairs],
             locate=placement.locate,
-            is_unique=self._scope.facts.is_unique,
+            is_unique=self._scope.facts.becomes_unique,
         )
         if repeats_rows(joined):
             raise Unmendable

@@ -1,5 +1,6 @@
 """Gives the texts of a query the spelling that the database stores: the same letters in another case, and no spaces
-around them. A text that its column contains as it is written stays.
+around them. In a column of weekdays or months, the short and the full name stand for each other. A text that its column
+contains as it is written stays.
 
 A text becomes all its stored spellings, and all texts of a query get theirs or none does. Otherwise the query would
 find some of the rows that were meant, or rows that it was to leave out.
@@ -12,8 +13,10 @@ import re
 from collections.abc import Iterator
 from dataclasses import dataclass
 
+from dateutil.parser import parserinfo
 from sqlglot import exp
 
+from conf.reading import reads_as_earlier
 from rewards.sql.dialect import Dialect
 from rewards.sql.probe import Probe
 from rewards.sql.query import ParseFailure
@@ -29,6 +32,11 @@ _ABOUT_SPELLING = re.compile(
     re.IGNORECASE,
 )
 """For such a question, no rows may be the right answer."""
+_CYCLES = (
+    [sorted({day.lower()[:length] for length in (2, 3, 4, 5, None)}) for _, day in parserinfo.WEEKDAYS],
+    [[name.lower() for name in names] for names in parserinfo.MONTHS],
+)
+"""The names of each weekday, such as tu, tue and tues, and those of each month."""
 _LIST_OPERATORS = {"=": "IN", "==": "IN", "<>": "NOT IN", "!=": "NOT IN"}
 _MATCHES = (exp.EQ, exp.NEQ, exp.In, exp.Is, exp.NullSafeEQ, exp.NullSafeNEQ, exp.Like, exp.Glob, exp.RegexpLike)
 
@@ -133,8 +141,15 @@ def _lookup(table: str, column: str, written: str, dialect: Dialect) -> str:
     forms = dict.fromkeys((bare, bare.lower(), bare.upper(), bare.title(), bare.capitalize()))
     lowered = ", ".join(f"lower({dialect.quote_text(form)})" for form in forms)
     cell = dialect.cast_to_text(column)
+    fits = f"lower({cell}) IN ({lowered})"
+    for cycle in () if reads_as_earlier() else _CYCLES:
+        for names in (names for names in cycle if bare.lower() in names):
+            # June may be a person, so all texts of the column must be such names.
+            every = ", ".join(dialect.quote_text(name) for others in cycle for name in others)
+            is_cycle = f"NOT EXISTS (SELECT 1 FROM {table} WHERE lower({cell}) NOT IN ('', {every}))"
+            fits = f"({fits} OR lower({cell}) IN ({', '.join(map(dialect.quote_text, names))}) AND {is_cycle})"
     return (
         # MySQL's comparison ignores spaces at the end.
-        f"SELECT {column} FROM {table} WHERE lower({cell}) IN ({lowered}) AND {cell} NOT LIKE '% ' "
+        f"SELECT {column} FROM {table} WHERE {fits} AND {cell} NOT LIKE '% ' "
         f"GROUP BY {column} ORDER BY count(*) DESC, {column}"
     )

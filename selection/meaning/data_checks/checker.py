@@ -4,7 +4,7 @@ from collections.abc import Callable, Container, Iterator
 
 from rewards.sql.query import ParseFailure
 from selection.meaning.conflict import Comparison, Conflict
-from selection.meaning.data_checks import counts, fan_out, filters, measures, outputs, single_rows, vacuous
+from selection.meaning.data_checks import copies, counts, fan_out, filters, measures, outputs, single_rows, vacuous
 from selection.meaning.data_checks.contents import Contents
 from selection.meaning.data_checks.draft import Draft, open_draft
 
@@ -23,6 +23,8 @@ CHECKS: dict[str, Callable[[Draft], Iterator[str]]] = {
     "averaged rows": single_rows.doubt_averaged_rows,
     "equal counts": vacuous.doubt_equal_counts,
     "hour of a day": vacuous.take_hours_from_times,
+    "no money": measures.doubt_missing_money,
+    "copied rows": copies.read_copies_once,
 }
 """By their names. Each sees the query as those before it have left it, and finds nothing in one that it has mended."""
 

@@ -4,6 +4,8 @@ from collections.abc import Iterator, Sequence
 
 from sqlglot import exp
 
+from conf.reading import reads_as_earlier
+from rewards.words import spoken
 from selection.meaning.data_checks.draft import Draft
 from selection.meaning.data_checks.fields import Field
 from selection.meaning.data_checks.terms import MONEY, QUANTITIES, TURNOVER, list_terms
@@ -60,6 +62,22 @@ def doubt_measure(draft: Draft) -> Iterator[str]:
         asked = [field for field in stored if field.is_named_total and not field.profile.factors]
     if asked and {*asked} != {*summed}:
         yield f"measures by {write_measure(summed)}, and not by {write_measure(asked)}"
+
+
+def doubt_missing_money(draft: Draft) -> Iterator[str]:
+    """A ranking by revenue is none by the stock. Sales may also be counted, so that word is not enough."""
+    asked = draft.phrases.said & (TURNOVER - list_terms("sales spend"))
+    read = draft.list_fields(draft.tree)
+    if not asked or draft.tree.is_star or reads_as_earlier():  # an earlier project was fitted without this check
+        return
+    if any(MONEY.intersection(field.terms) or asked.intersection(field.table_terms) for field in read):
+        return
+    measures = [field for field in read if field.is_measure]
+    if any(field.is_money or field.profile.kind == "amount" or draft.is_named(field) for field in measures):
+        return
+    names = (term for name in draft.pair.names.written for term in list_terms(spoken(name)))
+    if measures and not MONEY.isdisjoint(names):
+        yield f"reads no amount of money, but {measures[0].table.name}.{measures[0].name}"
 
 
 def find_quantity(fields: Sequence[Field]) -> Measure:

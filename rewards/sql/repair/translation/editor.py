@@ -68,6 +68,11 @@ class Editor:
             return None
         return profile_column(*origin, self._probe)
 
+    def find_type(self, node: exp.Expr) -> str:
+        """The declared type of the same column as `content`; '' if there is none."""
+        origin = self._find_origin(node)
+        return origin[1].type if origin else ""
+
     def mark_date(self, node: exp.Expr) -> None:
         """Notes that an edit has made a date of it. That the query ran with the stored cells then shows nothing."""
         self._dates.add(id(node))

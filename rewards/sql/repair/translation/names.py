@@ -51,7 +51,7 @@ def _split_name(name: str) -> tuple[str, ...]:
 def _list_names(catalog: Catalog) -> dict[tuple[str, ...], str]:
     """By their words and signs. Names that differ only in case or spacing are left out, because either may be meant."""
     spellings: dict[tuple[str, ...], set[str]] = {}
-    for table in catalog.schema.tables:
+    for table in (*catalog.schema.tables, *catalog.schema.parts):
         for name in (*name_parts(table.name), *(column.name for column in table.columns)):
             spellings.setdefault(_split_name(name), set()).add(name)
     return {key: min(names) for key, names in spellings.items() if len(names) == 1}

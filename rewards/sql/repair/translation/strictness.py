@@ -4,6 +4,7 @@ import math
 
 from sqlglot import exp
 
+from conf.reading import reads_as_earlier
 from rewards.carriers import Execution
 from rewards.sql.repair.text import function_name
 from rewards.sql.repair.translation.editor import Editor
@@ -36,6 +37,22 @@ def _is_counted(column: exp.Column) -> bool:
 
 def _locate_first_argument(call: exp.Expr, editor: Editor) -> tuple[int, int] | None:
     return next(iter(editor.locate_arguments(call)), None)
+
+
+def join_text_and_number(node: exp.Expr, editor: Editor) -> None:
+    """One word among the ids of a file makes texts of them all. DuckDB's join fails at that word, which in SQLite
+    finds no partner.
+    """
+    if not isinstance(node, exp.EQ) or editor.dialect.name != "duckdb" or not editor.failed or reads_as_earlier():
+        return
+    if not (isinstance(node.left, exp.Column) and isinstance(node.right, exp.Column)):
+        return
+    for text, number in ((node.left, node.right), (node.right, node.left)):
+        span = editor.locate(text)
+        is_mixed = editor.find_type(text) == "VARCHAR" and editor.content(number).kind == "number"
+        if span and is_mixed and editor.read(span) == editor.written(span):
+            change = f"compared {editor.written(span)} as a number, so that its other texts find no partner"
+            editor.wrap(span, f"TRY_CAST({{}} AS {editor.find_type(number)})", change)
 
 
 def round_exactly(node: exp.Expr, editor: Editor) -> None:

@@ -26,6 +26,7 @@ RULES: tuple[Callable[[exp.Expr, Editor], None], ...] = (
     amounts.read_as_number,
     amounts.sort_as_number,
     strictness.count_truth_values,
+    strictness.join_text_and_number,
     strictness.round_exactly,
     strictness.spare_zero_divisor,
     strictness.rename_function,

@@ -1,0 +1,13 @@
+"""Infers the keys of a folder or archive of tables, which can declare none.
+
+A column refers to another if that is nearly unique and has nearly all of its values. Texts and scattered numbers do
+not agree so by chance, and need no name. Small numbers are found in any column of ids, so their names must help.
+
+1. columns.py reads the first rows of each table, and names.py the names.
+2. single.py finds the keys of one column: candidates.py ranks them by name, and judge.py decides by the values, which
+   links.py looks up. composite.py finds the keys of several columns.
+3. findings.py has the result, with the reason why a likely key was not taken. search.py runs these steps.
+
+The work grows with the rows, and the memory only with the columns. No limit of time decides, so every machine finds
+the same keys.
+"""
