@@ -14,6 +14,8 @@ READING: Reading = "0.9.0"
 """Today's."""
 EARLIER_READING: Reading = "0.8.0"
 """That of everything which names none."""
+READING_MARK = f"/{READING}"
+"""Ends the content key of tables, except in the earlier reading, whose keys stored runs have."""
 VARIABLE = "QUORUM_READING"
 
 

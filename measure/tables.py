@@ -20,6 +20,7 @@ from tempfile import TemporaryDirectory
 import duckdb
 
 from conf.terminal import aligned
+from measure.folder_scale import compare_sizes
 from rewards.quoting import quote_text
 from rewards.sql.duckdb.files import READ_MIB, load_file
 
@@ -69,10 +70,14 @@ def measure(load: Callable[[Path, Path], None], file: Path, rows: int) -> tuple[
 
 def main() -> None:
     parser = argparse.ArgumentParser(prog="python -m measure.tables", description=__doc__)
-    parser.add_argument("--rows", type=int, default=1_000_000)
+    parser.add_argument("--rows", type=int, help="default: a million, and ten million with --folder")
+    parser.add_argument("--folder", action="store_true", help="measure a folder of 100 files beside a tenth of it")
     parser.add_argument("--rounds", type=int, default=3)
     arguments = parser.parse_args()
-    rows, few, spawn = arguments.rows, arguments.rows // 10, get_context("spawn")
+    if arguments.folder:
+        return compare_sizes(arguments.rows or 10_000_000)
+    rows = arguments.rows or 1_000_000
+    few, spawn = rows // 10, get_context("spawn")
     with TemporaryDirectory(prefix="quorum-measure-") as folder:
         # In another process, because a child inherits its parent's peak of memory.
         with ProcessPoolExecutor(1, spawn) as process:

@@ -21,7 +21,8 @@ from rewards.tables.settings import read_settings
 
 def copy_cells(source: Path, target: Path | None, replacer: Replacer, relink: Callable[[str, Any], Any]) -> None:
     """`relink` gives the new value of a cell that names databases, and None for other cells."""
-    from rewards.tables.load import open_table, quotes_spaces  # it imports DuckDB
+    from rewards.tables.load import open_table, quotes_spaces  # they import DuckDB
+    from rewards.tables.markers import OF_PROGRAMS
 
     try:
         with open(target or os.devnull, "w", encoding="utf-8", newline="") as new:
@@ -38,7 +39,7 @@ def copy_cells(source: Path, target: Path | None, replacer: Replacer, relink: Ca
             for _, row in cells.rows:
                 replacer.begin_record(row)
                 writer.writerow(
-                    relink(name, cell) or replacer.value(cell, column)
+                    cell if cell in OF_PROGRAMS else relink(name, cell) or replacer.value(cell, column)
                     for name, cell, column in zip(cells.header, row, columns, strict=True)
                 )
     except FileUnreadable as error:

@@ -136,7 +136,10 @@ def _has_table(archive: str, stamp: Stamp, reading: Reading) -> bool:
         return has_table(archive)
     if not has_table(archive, lambda name: is_table_file(name) or is_text_file(name)):
         return False
-    return has_table(archive, is_table_file) or bool(find_candidates(*_survey_archive(archive)))
+    if has_table(archive, is_table_file):
+        return True
+    has_script = has_table(archive, lambda name: name.lower().endswith(".sql"))  # that is the database
+    return not has_script and bool(find_candidates(*_survey_archive(archive)))
 
 
 def _survey_archive(archive: str) -> tuple[list[str], Callable[[str], bool]]:

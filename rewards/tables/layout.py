@@ -119,8 +119,6 @@ def find_candidates(entries: Sequence[str], is_table: Callable[[str], bool]) -> 
     """The entries with tables, before any check. `is_table` judges a .txt file by its content."""
     if named := [entry for entry in entries if is_table_file(entry)]:
         return named
-    if any(strip_packing(entry).lower().endswith((".sql", *DATABASE_SUFFIXES)) for entry in entries):
-        return []
     return [entry for entry in entries if is_text_file(entry) and is_table(entry)]
 
 

@@ -25,7 +25,7 @@ from rewards.tables.derived_columns import add_derived_columns
 from rewards.tables.forms import ORDERS, TOTAL
 from rewards.tables.header import HEAD_ROWS, Row, count_filled, is_data, name_columns
 from rewards.tables.limits import MAX_DEPTH, FileEmpty, FileUnreadable, check_width
-from rewards.tables.markers import Markers, apply_markers, describe_markers, find_markers, replace_markers
+from rewards.tables.markers import OF_PROGRAMS, Markers, apply_markers, describe_markers, find_markers, replace_markers
 from rewards.tables.packed import PACKINGS, unpack_table
 from rewards.tables.profile import SAMPLED_CHARS, profile_cells
 from rewards.tables.scan import scan_copy, scan_directly, with_bare_nulls
@@ -263,12 +263,18 @@ def open_table(path: Path, settings: TableSettings) -> Cells:
     if settings.header is not None:
         return cells
     below = [row for line, row in islice(cells.source(), HEAD_ROWS) if line > cells.line]
-    if not is_data(cells.header, [row for row in below if len(row) == len(cells.header)]):
+    first, *below = (_blank_markers(row) for row in (cells.header, *below) if len(row) == len(cells.header))
+    if not is_data(first, below):
         return cells
     note = (
         f"has no header, since line {cells.line} looks like data: if it is one, {advise(path, f'header: {cells.line}')}"
     )
     return replace(cells, header=[""] * len(cells.header), line=cells.line - 1, notes=(*cells.notes, note))
+
+
+def _blank_markers(row: list[str]) -> list[str]:
+    """A dump has no header, and a NULL in its first row is no name."""
+    return row if reads_as_earlier() else ["" if cell in (*OF_PROGRAMS, "NA") else cell for cell in row]
 
 
 def _drop_footer(source: Callable[[], Iterable[Row]], count: int) -> Iterator[Row]:

@@ -6,7 +6,7 @@ of its table, and for dates the whole folder. Parts are then united (wholes.py, 
 
 import os
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
@@ -18,7 +18,7 @@ from rewards.tables.layout import find_common_folder
 from rewards.tables.limits import FileEmpty, FileUnreadable
 from rewards.tables.load import Loaded, load_table
 from rewards.tables.unite import AS_WRITTEN, Connect, list_files, quote, unite_parts
-from rewards.tables.wholes import SKETCHED, Part, Whole, find_wholes, group_by_columns
+from rewards.tables.wholes import NO_HEADER, SKETCHED, Part, Whole, find_wholes, group_by_columns
 
 _TOLD_PARTS = 3
 """The same note is told for so many parts of a table."""
@@ -55,6 +55,7 @@ class _SetLoader:
             raise FileUnreadable(f"{self._folder} holds no table: its files are empty")
         files = [file for file in self._files if file in self._loaded]
         parts = [Part(file=file, types=self._loaded[file].types, rows=self._loaded[file].rows) for file in files]
+        parts = self._lend_headers(parts)
         wholes = find_wholes(parts, self._sketch)
         lines = list(self._describe_files(files, wholes))
         taken = {file.table.lower() for file in files}
@@ -91,6 +92,22 @@ class _SetLoader:
                     self._load_own(file)
         return empty
 
+    def _lend_headers(self, parts: Sequence[Part]) -> list[Part]:
+        """Of a file that was cut into numbered pieces, only the first has the header."""
+        headers: dict[tuple[object, ...], list[str]] = {}
+        named = []
+        for part in parts:
+            kind = *part.file.pattern, len(part.types)
+            if not all(map(NO_HEADER.fullmatch, part.types)):
+                headers.setdefault(kind, list(part.types))
+            elif kind in headers:
+                with self._connect() as connection:
+                    for own, name in zip(part.types, headers[kind], strict=True):
+                        connection.execute(f"ALTER TABLE {quote(part.file.table)} RENAME {own} TO {quote(name)}")
+                part = replace(part, types=dict(zip(headers[kind], part.types.values(), strict=True)))
+            named.append(part)
+        return named
+
     def _gather(self, files: Sequence[FileName]) -> Conventions:
         shown = [self._loaded[file].shown for file in files if file in self._loaded]
         return Conventions(
@@ -105,7 +122,11 @@ class _SetLoader:
             self._loaded[file] = self._load(connection, file, quote(file.table))
 
     def _load_as_written(self, connection: duckdb.DuckDBPyConnection, part: Part, text: Sequence[str]) -> None:
-        self._load(connection, part.file, AS_WRITTEN, text)
+        own = dict(zip(part.types, self._loaded[part.file].types, strict=True))  # its header may be lent
+        self._load(connection, part.file, AS_WRITTEN, [own[name] for name in text])
+        for name in own:
+            if name != own[name]:
+                connection.execute(f"ALTER TABLE {AS_WRITTEN} RENAME {own[name]} TO {quote(name)}")
 
     def _load(
         self, connection: duckdb.DuckDBPyConnection, file: FileName, table: str, text: Sequence[str] = ()
@@ -150,6 +171,10 @@ def _name_kind(note: str) -> str:
 
 def _describe_apart(parts: Sequence[Part], wholes: Sequence[Whole]) -> Iterator[str]:
     owner = {part.file: place for place, whole in enumerate(wholes) for part in whole.parts}
+    for place, whole in enumerate(wholes):
+        patterns = {part.file.pattern for part in whole.parts}
+        if unlike := [part for part in parts if part.file.pattern in patterns and owner.get(part.file) != place]:
+            yield f"keeps {list_files(unlike)} apart from {list_files(whole.parts)}, because their columns differ"
     for group in group_by_columns(parts):
         if len({owner.get(part.file, part.file) for part in group}) > 1:
             yield (

@@ -19,7 +19,7 @@ _LEAST_COPIED = 3
 _LEAST_UNNAMED = 3
 """Fewest files, and columns, of a whole whose parts share no word."""
 _LABELS = re.compile("(?i)name|label|title|desc|code")
-_NO_HEADER = re.compile(r"column\d+")
+NO_HEADER = re.compile(r"column\d+")
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -116,7 +116,7 @@ def _unite_by_words(group: Sequence[Part], everything: Sequence[Part], sketch: S
     # What all files of the folder are called, such as shop_ or _rows, names no table.
     shared = [word for word in shared if not others or not all(word in part.file.pattern for part in others)]
     columns = list(group[0].types)
-    if len(columns) < 2 or all(map(_NO_HEADER.fullmatch, columns)) or _name_things(labels, everything):
+    if len(columns) < 2 or all(map(NO_HEADER.fullmatch, columns)) or _name_things(labels, everything):
         return None
     if not shared:
         words = [word for pattern in {part.file.pattern for part in group} for word in set(pattern) - {"#"}]

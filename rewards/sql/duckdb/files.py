@@ -20,7 +20,7 @@ from pathlib import Path
 import duckdb
 
 from conf.events import FILE_NOTES
-from conf.reading import READING, Reading, current_reading, reads_as_earlier
+from conf.reading import READING_MARK, Reading, current_reading, reads_as_earlier
 from rewards.sql import files
 from rewards.sql.duckdb.settings import closed
 from rewards.sql.files import (
@@ -42,8 +42,6 @@ READ_MIB = 512
 """Memory of a connection that reads a schema, and of one that loads a table, MiB."""
 READER_VERSION = 6
 """Raise it when rewards/tables reads a file in another way, so that tables are loaded again."""
-READING_MARK = f"/{READING}"
-"""Ends the content key of tables, except in the earlier reading, whose keys stored runs have."""
 _SET_ENDING = re.compile(f"(?i)(?<=.)({'|'.join(map(re.escape, (*ARCHIVE_SUFFIXES, *TABLE_SUFFIXES)))})$")
 
 FileState = tuple[Stamp, Stamp | None]

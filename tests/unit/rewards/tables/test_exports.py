@@ -169,6 +169,22 @@ def test_parts_may_differ_in_order_spelling_types_and_a_column(write, caplog):
     assert "has NULL in people.note for the rows of people_2021.csv, people_2023.csv" in caplog.text
 
 
+def test_pieces_without_a_header_take_that_of_the_first(write):
+    shop = write({"a_1.csv": "id,sex\n1,M\n", "a_2.csv": "2,F\n3,F\n"})
+    assert rows(shop, "SELECT id, sex FROM a") == [(1, "M"), (2, "F"), (3, "F")]
+
+
+def test_a_year_with_other_columns_is_named(write, caplog):
+    shop = write(YEARS | {"sales_2025.csv": "region,revenue\nNorth,5\n"})
+    assert set(offered(shop)) == {"sales", "sales_2025"}
+    assert "keeps sales_2025.csv apart from sales_2022.csv" in caplog.text
+
+
+def test_a_dump_without_a_header_keeps_its_first_row(write):
+    shop = write({"drivers.txt": "1\t\\N\t\\N\n2\tAAA\t7\n", "drivers.sql": "CREATE TABLE drivers (id int);"})
+    assert rows(shop, "FROM drivers") == [(1, None, None), (2, "AAA", 7)]
+
+
 def test_parts_show_each_other_their_decimal_mark_and_marker(write):
     shop = write({"a_1.csv": "name;kg\nNA;1.500\nBo;2\n", "a_2.csv": "name;kg\nCy;2,5\nDi;NA\n"})
     assert rows(shop, "SELECT name, kg FROM a") == [(None, 1500), ("Bo", 2), ("Cy", 2.5), ("Di", None)]
