@@ -11,15 +11,16 @@ import os
 import secrets
 import shutil
 import tempfile
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from pathlib import Path
-from typing import IO, Any
+from typing import IO, Any, TypeVar
 
 from conf.errors import QuorumError, first_line
 from rewards.ray_cards import show_cards
 from rewards.same_code import VARIABLE
 
+T = TypeVar("T")
 ACTOR = "quorum-files"
 CHUNK_BYTES = 16 * 2**20
 _USED = ".used"
@@ -53,6 +54,9 @@ class DriverFiles:
 
     def remove(self, file: str) -> None:
         Path(file).unlink(missing_ok=True)
+
+    def call(self, function: Callable[..., T], *arguments: object) -> T:
+        return function(*arguments)
 
 
 def listing_of(folder: Path) -> Listing:
@@ -110,6 +114,17 @@ def writing_for_driver(folder: str) -> Iterator[Path]:
                 with Path(place, name).open("rb") as file:
                     for offset in range(0, size or 1, CHUNK_BYTES):
                         _call("write", os.path.join(folder, name), offset, file.read(CHUNK_BYTES))
+
+
+def call_at_driver(function: Callable[..., T], *arguments: object) -> T:
+    """Calls a function of a module on the driver's machine, where it finds the driver's files. It must be quick, and
+    import little. Raises FilesNotCopied.
+    """
+    if not _has_driver():
+        return function(*arguments)
+    with _copying("the files of the driver's machine cannot be used"):
+        result: T = _call("call", function, *arguments)
+    return result
 
 
 def is_shared(folder: str) -> bool:

@@ -46,8 +46,6 @@ class Demand:
     one_device: bool = False
     """All share one GPU. Ray may give two halves of a GPU on two machines, and ipc handles open only on the device
     that made them."""
-    ranks_avoid: tuple[str, ...] = ()
-    """Ids of the nodes on which no rank may run."""
     missing_s: float = field(compare=False)
     """Longest wait for machines that the cluster lacks."""
 
@@ -63,12 +61,7 @@ class Demand:
 
     def select_nodes(self, avoid: Sequence[str]) -> list[dict[str, str]]:
         """Ray's label selector for each bundle. No bundle may lie on the nodes with the ids `avoid`."""
-        selectors = []
-        with_rank = self._assign_bundles()[len(self.engines) :]
-        for bundle in range(len(self.bundles)):
-            avoided = (*avoid, *(self.ranks_avoid if bundle in with_rank else ()))
-            selectors.append({NODE_LABEL: f"!in({','.join(avoided)})"} if avoided else {})
-        return selectors
+        return [{NODE_LABEL: f"!in({','.join(avoid)})"} if avoid else {} for _ in self.bundles]
 
     def engine_bundle(self, worker: int) -> int:
         return self._assign_bundles()[worker]
@@ -280,7 +273,7 @@ def place_engine(worker: int) -> dict[str, Any]:
 
 
 def place_rank(rank: int) -> dict[str, Any]:
-    """Options that put a learner rank into its bundle. The SFT stage uses that of rank 0."""
+    """Options that put a rank of the learner or of the SFT stage into its bundle."""
     if not _open or (demand := _open[-1].demand) is None:
         return {}
     return _open[-1].options(demand.rank_bundle(rank))

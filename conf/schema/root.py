@@ -149,6 +149,16 @@ class TrainConfig(Section):
         return parts, self.sft.frozen_layers if "embeddings" in parts else 0
 
     @property
+    def sft_ranks(self) -> int:
+        """The ranks that the SFT stage asks for."""
+        return self.sft.ranks or self.learner.ranks
+
+    def with_sft_ranks(self, ranks: int) -> Self:
+        if ranks == self.sft_ranks:
+            return self
+        return self.model_copy(update={"sft": self.sft.model_copy(update={"ranks": ranks})})
+
+    @property
     def writes_plans(self) -> bool:
         """sft.plans, as far as it has an effect."""
         return self.sft.plans and self.prompt.thinking
@@ -244,7 +254,13 @@ class TrainConfig(Section):
         return is_small and pays_running and published
 
     def usable(self) -> Self:
-        return self._with_positions()._with_embedder()
+        return self._with_positions()._with_embedder()._with_sft_evaluations()
+
+    def _with_sft_evaluations(self) -> Self:
+        """SFT is evaluated at its checkpoints, so sft.every=0 switches off the evaluations of an experiment."""
+        if self.sft.every or not self.sft.evaluate or not self.sft.enabled:
+            return self
+        return self.model_copy(update={"sft": self.sft.model_copy(update={"evaluate": False})})
 
     def _with_embedder(self) -> Self:
         """The embedder of a pretrained model, where none is written. A given store has brought its own. Saved

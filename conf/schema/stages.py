@@ -14,8 +14,8 @@ from conf.schema.base import ON_CPU, ON_GPU, Needs, PathText, Section, Word
 class SftConfig(Section):
     """Supervised fine-tuning on worked answers, with TRL's SFTTrainer: before GRPO, or alone with `quorum sft`.
 
-    It runs in one process. It takes learner.dtype, learner.lora and learner.micro_batch_tokens from the learner's
-    settings.
+    It takes learner.dtype, learner.lora, learner.micro_batch_tokens and learner.max_restarts from the learner's
+    settings, and with several ranks learner.zero_stage.
     """
 
     enabled: bool = False
@@ -31,7 +31,7 @@ class SftConfig(Section):
     """Share of the training questions that are kept for this stage. GRPO gets only the others. Questions with the same
     gold query stay together (null: both get all questions)."""
     batch_size: PositiveInt = 32
-    """Questions in one optimizer step."""
+    """Questions in one optimizer step, of all ranks together."""
     packing: Literal["padded", "shared_prefix"] = "padded"
     """How questions are arranged for a forward pass. padded: one row for each question. shared_prefix: questions about
     the same database follow one copy of its schema. Loss and gradients are the same, but fewer tokens are computed if a
@@ -91,8 +91,11 @@ class SftConfig(Section):
     seed: int | None = Field(default=None, ge=0, lt=2**32)
     """Seed of the order of the questions and of the initial weights (null: the run's seed). Runs with different seeds
     share one SFT stage if they give the same number here."""
+    ranks: PositiveInt | None = None
+    """Processes that divide every batch, each with a GPU of its own if there are GPUs. `quorum train` has at most
+    learner.ranks. The stage says so if fewer fit (null: learner.ranks in `quorum train`, and 1 in `quorum sft`)."""
     threads: Annotated[PositiveInt, ON_CPU] = 2
-    """CPU only: torch threads."""
+    """CPU only: torch threads of all ranks on a machine together. Each rank needs at least one."""
     stall_timeout_s: PositiveFloat = 3600.0
     """Longest wait for the start, and then for each hundredth of the steps, seconds."""
     cache: Annotated[PathText, Needs()] = "runs/.cache/sft"
@@ -101,7 +104,8 @@ class SftConfig(Section):
 
 
 SFT_IRRELEVANT = frozenset(
-    ("enabled", "cache", "seed", "threads", "stall_timeout_s", "search_minutes", "templates", "scripts", "plans")
+    ("enabled", "cache", "ranks", "threads", "stall_timeout_s")
+    + ("seed", "search_minutes", "templates", "scripts", "plans")
 )
 """Settings of SftConfig that do not change the result of an SFT stage, or are recorded in another way (the seed,
 the search by what it found, and the templates, scripts and plans by their texts)."""
@@ -166,6 +170,9 @@ class EvaluationConfig(Section):
     lookup: bool = False
     """For one database: retrieval adapts the queries of similar training questions, and these compete with the model's.
     The validation set decides how both are weighted, in place of `selection`. Retrieval also finds queries for SFT."""
+    defaults: Annotated[bool, Needs(".lookup=true", off=False)] = False
+    """The default models of `quorum ask` propose queries too, and the run compares itself with them. The trained model
+    and retrieval join them only if your own questions show a gain. The default models run on the driver's CPU."""
     sure: Annotated[float, Field(ge=0.5, lt=1), Needs(".lookup=true")] = 0.9
     """The share of the answers called sure that should be right. The validation set gives the threshold of confidence,
     or else a cross-validation of retrieval. If both have too few questions, nothing is called sure."""

@@ -90,6 +90,9 @@ class LearnerActor:
         with import_for_text():
             load()
 
+    def call(self, function: Callable[..., Any], *arguments: object) -> Any:
+        return function(*arguments)
+
     def host(self, make: Callable[..., Any], *arguments: object) -> None:
         """Keeps the object `make(*arguments)`, which has a method `close`, until `dismiss`."""
         self._guest = make(*arguments)

@@ -15,15 +15,32 @@ from torch import nn
 from conf.schema.learner import LearnerConfig
 from trainer.learner.in_place import choose_stage, share_masters, updates_in_place
 from trainer.learner.rounding import round_updates
-from trainer.learner.spec import BUCKET, LearnerSpec, Rendezvous
+from trainer.learner.spec import BUCKET, LearnerSpec, Rendezvous, size_small_bucket
 from trainer.learner.update import build_optimizer
 
 WHOLE_UP_TO = 100_000
 """ZeRO-3: parameters up to this size, in numbers, stay complete on every rank."""
 
 
-def start_engine(module: nn.Module, spec: LearnerSpec, rendezvous: Rendezvous) -> Any:
-    """A `DeepSpeedEngine` around `module`. Every rank must call this.
+def join_group(spec: LearnerSpec, rendezvous: Rendezvous) -> None:
+    """Connects to the other ranks, unless this process has. Every rank must call this."""
+    _set_environment(spec, rendezvous)
+    if not torch.distributed.is_initialized():
+        torch.distributed.init_process_group(
+            backend={"cpu": "gloo", "cuda": "nccl"}[spec.device],
+            init_method=f"tcp://{rendezvous.address}:{rendezvous.port}",
+            rank=rendezvous.rank,
+            world_size=rendezvous.world_size,
+            timeout=timedelta(seconds=rendezvous.timeout_s),
+        )
+        # A group's threads abort the process if they still run while the interpreter shuts down.
+        atexit.register(leave_group)
+
+
+def start_engine(
+    module: nn.Module, spec: LearnerSpec, rendezvous: Rendezvous, groups: list[dict[str, Any]] | None = None
+) -> Any:
+    """A `DeepSpeedEngine` around `module`. Every rank must call this. `groups`: see `build_optimizer`.
 
     DeepSpeed averages gradients over ranks. One optimizer update consists of any number of `backward` calls and one
     `step`.
@@ -39,22 +56,15 @@ def start_engine(module: nn.Module, spec: LearnerSpec, rendezvous: Rendezvous) -
     buffers = {name: buffer.clone() for name, buffer in module.named_buffers()}
     # DeepSpeed writes to stdout.
     with contextlib.redirect_stdout(io.StringIO()):
-        if not torch.distributed.is_initialized():
-            torch.distributed.init_process_group(
-                backend={"cpu": "gloo", "cuda": "nccl"}[spec.device],
-                init_method=f"tcp://{rendezvous.address}:{rendezvous.port}",
-                rank=rendezvous.rank,
-                world_size=rendezvous.world_size,
-                timeout=timedelta(seconds=rendezvous.timeout_s),
-            )
-            # A group's threads abort the process if they still run while the interpreter shuts down.
-            atexit.register(leave_group)
+        join_group(spec, rendezvous)
         deepspeed.init_distributed(auto_mpi_discovery=False, verbose=False)
-        optimizer = build_optimizer(module, spec.learner)
+        optimizer = build_optimizer(module, spec.learner, groups)
         if spec.learner.updates_in_bfloat16 and not spec.learner.has_bfloat16_state:
             round_updates(optimizer)
         trained = sum(parameter.numel() for parameter in module.parameters() if parameter.requires_grad)
         config = _engine_config(spec.learner, rendezvous.world_size, trained)
+        if spec.small_buckets:
+            config["zero_optimization"] |= _limit_buffers(module, trained)
         if spec.autocast and spec.device == "cuda":
             # DeepSpeed switches off a CUDA autocast that its configuration lacks. With the empty list, ranks still
             # exchange their gradients in float32.
@@ -64,6 +74,19 @@ def start_engine(module: nn.Module, spec: LearnerSpec, rendezvous: Rendezvous) -
         share_masters(engine)
     _restore_buffers(engine.module, buffers)
     return engine
+
+
+def set_rate(engine: Any, learning_rate: float) -> None:
+    for group in engine.optimizer.param_groups:
+        group["lr"] = learning_rate
+
+
+def take_step(engine: Any) -> tuple[bool, float]:
+    """Applies the accumulated gradient, if it is finite. Returns whether it was, and its norm before clipping."""
+    engine.step()
+    if engine.zero_optimization_stage() == 0:
+        return engine.optimizer.applied, engine.optimizer.grad_norm
+    return engine.was_step_applied(), float(engine.get_global_grad_norm())
 
 
 def can_drop_gradients(engine: Any) -> bool:
@@ -144,6 +167,18 @@ def _engine_config(config: LearnerConfig, world_size: int, trained: int) -> dict
             "bf16_optimizer_states": config.has_bfloat16_state,
         },
         "steps_per_print": 10**9,
+    }
+
+
+def _limit_buffers(module: nn.Module, trained: int) -> dict[str, int]:
+    """ZeRO's settings for `LearnerSpec.small_buckets`."""
+    bucket = size_small_bucket(sum(parameter.numel() for parameter in module.parameters()))
+    return {
+        "reduce_bucket_size": min(bucket, trained),
+        "sub_group_size": bucket,
+        "stage3_prefetch_bucket_size": bucket,
+        "stage3_max_live_parameters": 2 * bucket,
+        "stage3_max_reuse_distance": bucket,
     }
 
 

@@ -18,21 +18,20 @@ import ray
 
 from conf.errors import QuorumError
 from conf.schema.stages import ClusterConfig
-from rewards.ray_calls import CallErrors, answer
-from rewards.ray_nodes import SILENT_S, node_addresses, until_silent
+from rewards.ray_calls import CallErrors
+from rewards.ray_nodes import node_addresses
 from rollout.placement import place_rank
 from rollout.pool import RolloutPool
 from rollout.weights.handle import Incarnation, SyncReport, WeightHandle, base_of
 from trainer.batch.pass_limit import PassTrial
 from trainer.batch.sequences import SkippedUpdates, TrainingSequence, divide
 from trainer.learner.actor import LearnerActor, rank_options
+from trainer.learner.rank_actors import RankActors
 from trainer.learner.spec import (
     LearnerError,
     LearnerLost,
     LearnerNotStarted,
-    LearnerOutOfMemory,
     LearnerSpec,
-    LearnerStalled,
     Rendezvous,
     UpdateOutcome,
 )
@@ -40,17 +39,13 @@ from trainer.learner.spec import (
 logger = logging.getLogger(__name__)
 
 _ERRORS = CallErrors(own=QuorumError, failed=LearnerError, not_started=LearnerNotStarted, lost=LearnerLost)
-_CAUSE_S = 10.0
-"""After a rank has failed, how long to wait for the failure of another rank that may be the cause, seconds."""
 _CLOSE_S = 10.0
 """How long ranks may take to end by themselves before they are killed, seconds."""
-_WATCH_S = 2.0
-"""Pause between two checks of idle ranks, seconds."""
 _RESEND_S = 1.0
 """Pause between two checks for engines that have lost their weights, seconds."""
 
 
-class LearnerGroup:
+class LearnerGroup(RankActors):
     """The learner, as the driver uses it. Ray must be initialised. Call `start` first, and `close` at the end in every
     case.
     """
@@ -59,12 +54,9 @@ class LearnerGroup:
         self, spec: LearnerSpec, cluster: ClusterConfig, take_first: Callable[[], Awaitable[Any]] | None = None
     ) -> None:
         """`take_first` gives a running `LearnerActor` for rank 0, or None."""
+        super().__init__("learner", _ERRORS)
         self._spec, self._cluster, self._take_first = spec, cluster, take_first
-        self._actors: list[Any] = []
-        self._started = self._published = False
-        self._machines: list[tuple[str, int]] = []
-        self.doing = "not started"
-        """What the ranks are doing now, in words."""
+        self._published = False
 
     @property
     def reference(self) -> str:
@@ -85,7 +77,7 @@ class LearnerGroup:
             "starting",
             [self._actors[0].reserve_address.remote(loopback=loopback)],
             config.start_timeout_s,
-            "start_timeout_s",
+            "learner.start_timeout_s",
         )
         calls = [
             one.join.remote(
@@ -96,35 +88,10 @@ class LearnerGroup:
             )
             for rank, one in enumerate(self._actors)
         ]
-        await self._gather("starting", calls, config.start_timeout_s, "start_timeout_s")
+        await self._gather("starting", calls, config.start_timeout_s, "learner.start_timeout_s")
         if not loopback:
             self._machines = node_addresses(await self._step("starting", [a.node.remote() for a in self._actors]))
         self._started = True
-
-    async def watch(self) -> NoReturn:
-        """Raises LearnerLost soon after a rank's process has ended or its machine is silent, also between calls.
-
-        It has no time limit. A busy rank answers when its call is done, and that call has a limit.
-        """
-        watches = [self._watch_processes(), *(self._watch_machine(*machine) for machine in self._machines)]
-        tasks = [asyncio.ensure_future(watch) for watch in watches]
-        try:
-            await asyncio.gather(*tasks)
-        finally:
-            for task in tasks:
-                task.cancel()
-        raise AssertionError("a watch ends by raising only")
-
-    async def _watch_machine(self, host: str, port: int) -> NoReturn:
-        await until_silent(host, port)
-        self._started = False  # nobody could answer `close`
-        raise LearnerLost(f"the learner's machine {host} has not answered for {SILENT_S:g} s")
-
-    async def _watch_processes(self) -> NoReturn:
-        while True:
-            looks = [_one(rank, "waiting for work", a.alive.remote()) for rank, a in enumerate(self._actors)]
-            await asyncio.gather(*looks)
-            await asyncio.sleep(_WATCH_S)
 
     async def train(self, sequences: Sequence[TrainingSequence]) -> dict[str, float]:
         """Makes algo.updates_per_step optimizer updates on `sequences`. Returns the step's metrics."""
@@ -216,30 +183,7 @@ class LearnerGroup:
         return found
 
     async def _step(self, what: str, calls: Sequence[Awaitable[Any]]) -> list[Any]:
-        return await self._gather(what, calls, self._spec.learner.step_timeout_s, "step_timeout_s")
-
-    async def _gather(self, what: str, calls: Sequence[Awaitable[Any]], limit: float, setting: str) -> list[Any]:
-        if not calls:  # of a learner that was never started
-            return []
-        tasks = [asyncio.ensure_future(_one(rank, what, call)) for rank, call in enumerate(calls)]
-        self.doing = what
-        try:
-            done, pending = await asyncio.wait(tasks, timeout=limit, return_when=asyncio.FIRST_EXCEPTION)
-            if pending and any(task.exception() for task in done):
-                # A rank that lost its partner fails too, and may be noticed first: wait for the cause.
-                more, pending = await asyncio.wait(pending, timeout=_CAUSE_S, return_when=asyncio.FIRST_EXCEPTION)
-                done |= more
-            for task in sorted(done, key=_blame):
-                task.result()
-            if pending:
-                late = ", ".join(str(rank) for rank, task in enumerate(tasks) if task in pending)
-                raise LearnerStalled(f"learner rank {late} did not finish {what} within learner.{setting}={limit:g} s")
-            return [task.result() for task in tasks]
-        finally:
-            self.doing = "waiting for work"
-            for task in tasks:
-                task.cancel()
-            await asyncio.gather(*tasks, return_exceptions=True)
+        return await self._gather(what, calls, self._spec.learner.step_timeout_s, "learner.step_timeout_s")
 
 
 class LearnerPolicy:
@@ -329,16 +273,6 @@ def describe_adapters(handle: WeightHandle) -> str:
     if whole:
         said += f"; {len(whole)} weights travel merged, because that folder lacks their names, such as {whole[0]}"
     return said
-
-
-def _blame(task: asyncio.Future[Any]) -> int:
-    """Of several failures, the one that caused the others."""
-    causes = (LearnerOutOfMemory, LearnerNotStarted, LearnerLost)
-    return next((place for place, kind in enumerate(causes) if isinstance(task.exception(), kind)), len(causes))
-
-
-async def _one(rank: int, what: str, call: Awaitable[Any]) -> Any:
-    return await answer(call, _ERRORS, who=f"learner rank {rank}", doing=what)
 
 
 def skipped_updates(

@@ -1,5 +1,7 @@
 """Loads the policies of a learner rank into host memory, each in the format in which it computes."""
 
+import os
+
 import torch
 
 from trainer.learner.frozen import freeze
@@ -11,15 +13,26 @@ from trainer.learner.storage import keep_base_narrow, narrow_frozen
 from trainer.learner.truncation import Truncation
 from trainer.loss.objective import Objective
 
+OFFLOAD_THREADS = 16
+"""Most threads of an optimizer step in host memory, whose bandwidth limits it."""
 
-def load_trained(spec: LearnerSpec) -> Policy:
-    """The policy with its adapters or frozen parts. Raises PolicyNotLoadable, QuorumError."""
+
+def set_threads(spec: LearnerSpec, world_size: int) -> None:
+    """Sets torch's threads for a rank that computes on the CPU, or keeps its optimizer there."""
+    if spec.device == "cpu":
+        torch.set_num_threads(spec.learner.threads)
+    elif spec.learner.offloads:
+        torch.set_num_threads(max(1, min(OFFLOAD_THREADS, len(os.sched_getaffinity(0)) // world_size)))
+
+
+def load_trained(spec: LearnerSpec, *, section: str = "learner") -> Policy:
+    """The policy with its adapters, or the parts that `section` freezes. Raises PolicyNotLoadable, QuorumError."""
     config = spec.learner
     policy = _load(spec, spec.policy, narrow=spec.narrows_base)
     model = policy.language_model
     if config.lora.rank:
         add_adapters(model, config.lora, seed=spec.seed)
-    freeze(model, *config.kept, section="learner")
+    freeze(model, *config.kept, section=section)
     if spec.narrows_base:
         keep_base_narrow(model, autocast=spec.autocast)
     elif spec.narrows:

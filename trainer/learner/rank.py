@@ -5,7 +5,6 @@ update with a gradient that is not finite changes nothing and is counted. Every 
 call it, each with its own part of the sequences (which may be empty).
 """
 
-import os
 from collections.abc import Collection, Sequence
 from contextlib import nullcontext
 from dataclasses import replace
@@ -23,11 +22,11 @@ from trainer.batch.pass_limit import PassTrial
 from trainer.batch.sequences import TrainingSequence
 from trainer.learner.adapters import gathered_adapters, publish_adapters
 from trainer.learner.agreement import check_weights
-from trainer.learner.backend import can_drop_gradients, drop_gradients, start_engine
+from trainer.learner.backend import can_drop_gradients, drop_gradients, set_rate, start_engine, take_step
 from trainer.learner.cached_reference import CachedReference, can_cache, count_shared_layers
 from trainer.learner.changed_weights import ChangedWeights
 from trainer.learner.exactness import check_model
-from trainer.learner.loading import load_reference, load_trained, screen_output_layers
+from trainer.learner.loading import load_reference, load_trained, screen_output_layers, set_threads
 from trainer.learner.memory import diagnose_passes, read_peak, run_if_it_fits, simulate_later_step
 from trainer.learner.metrics import combine_metrics
 from trainer.learner.packing import PackedBatch
@@ -57,19 +56,13 @@ from trainer.learner.update import (
 from trainer.loss.losses import ESTIMATORS, LossTokens, LossTotals
 from trainer.loss.objective import Objective, Statistics, no_statistics
 
-OFFLOAD_THREADS = 16
-"""Most threads of an optimizer step in host memory, whose bandwidth limits it."""
-
 
 class LearnerRank:
     def __init__(self, spec: LearnerSpec, rendezvous: Rendezvous) -> None:
         """Loads the policy and connects to the other ranks. Raises PolicyNotLoadable, LearnerError."""
         quiet_transformers()
         config = spec.learner
-        if spec.device == "cpu":
-            torch.set_num_threads(config.threads)
-        elif config.offloads:
-            torch.set_num_threads(max(1, min(OFFLOAD_THREADS, len(os.sched_getaffinity(0)) // rendezvous.world_size)))
+        set_threads(spec, rendezvous.world_size)
         torch.manual_seed(spec.seed + rendezvous.rank)
         self._spec, self._rank, self._world = spec, rendezvous.rank, rendezvous.world_size
         self._device, self._autocasts = spec.device, spec.autocast
@@ -412,20 +405,14 @@ class LearnerRank:
         return part.statistics
 
     def _set_rate(self) -> None:
-        rate = learning_rate(self._progress.applied, self._spec.learner, self._spec.total_updates)
-        for group in self._engine.optimizer.param_groups:
-            group["lr"] = rate
+        set_rate(self._engine, learning_rate(self._progress.applied, self._spec.learner, self._spec.total_updates))
 
     def _step(self) -> float:
         """Applies the accumulated gradient. Returns its global norm before clipping (inf or nan when the update was
         skipped).
         """
         self._set_rate()
-        self._engine.step()
-        if self._spec.learner.zero_stage == 0:
-            applied, norm = self._engine.optimizer.applied, self._engine.optimizer.grad_norm
-        else:
-            applied, norm = self._engine.was_step_applied(), float(self._engine.get_global_grad_norm())
+        applied, norm = take_step(self._engine)
         before = self._progress
         self._progress = Progress(applied=before.applied + applied, skipped=before.skipped + (not applied))
         return norm

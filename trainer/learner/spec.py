@@ -18,6 +18,8 @@ from trainer.weights.sender import WeightSender
 
 BUCKET = 500_000_000
 """Most gradients that DeepSpeed collects before it sums them over the ranks, numbers."""
+SMALL_BUCKETS = 32
+"""With `LearnerSpec.small_buckets`, into so many parts DeepSpeed's work on the model is divided, at least."""
 LOWER_OUTPUT_BYTES = 2**28
 """On a CPU, most bytes in which SFT keeps the output of frozen first layers: 107,000 tokens of SmolLM2-135M."""
 REFERENCE_CACHE_BYTES = 2**27
@@ -71,6 +73,9 @@ class LearnerSpec:
     """Most tokens in a pass, if memory has run out with learner.micro_batch_tokens."""
     expandable_segments: bool = False
     """torch's allocator on a GPU may grow its blocks, so that passes of changing size leave no gaps."""
+    small_buckets: bool = False
+    """DeepSpeed sums, gathers and updates only `size_small_bucket` numbers at a time. Its own limits are so high that
+    its buffers hold a model of a billion weights whole."""
 
     @property
     def device(self) -> str:
@@ -99,6 +104,11 @@ class LearnerSpec:
     def narrows_base(self) -> bool:
         """The same for the weights below float32 adapters."""
         return self.bfloat16_base and self.learner.zero_stage == 0
+
+
+def size_small_bucket(parameters: int) -> int:
+    """The numbers in a small bucket, for a model of so many parameters."""
+    return min(BUCKET, max(1, parameters // SMALL_BUCKETS))
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)

@@ -57,8 +57,8 @@ def save_state(
     adapters_only = adapters_only and _can_merge_later(model, Path(spec.policy))
     # What is collective comes before anything is written: a rank that cannot write must not leave others waiting in it.
     merged = iter(()) if adapters_only else gathered_weights(model, sharded=sharded)
-    weights = _on_rank_0(merged, rank, copy=spec.learner.zero_stage > 0)
-    adapters = _on_rank_0(gathered_trainable(model, sharded=sharded), rank) if spec.learner.lora.rank else {}
+    weights = keep_on_rank_0(merged, rank, copy=spec.learner.zero_stage > 0)
+    adapters = keep_on_rank_0(gathered_trainable(model, sharded=sharded), rank) if spec.learner.lora.rank else {}
     learner = folder / LEARNER
     learner.mkdir(parents=True, exist_ok=True)
     if rank == 0 and adapters_only:
@@ -99,7 +99,7 @@ def _save_adapters(folder: Path, adapters: dict[str, torch.Tensor], source: Path
     copy_tokenizer(folder, source)
 
 
-def _on_rank_0(tensors: NamedTensors, rank: int, *, copy: bool = True) -> dict[str, torch.Tensor]:
+def keep_on_rank_0(tensors: NamedTensors, rank: int, *, copy: bool = True) -> dict[str, torch.Tensor]:
     """The tensors in rank 0's host memory. The other ranks only take part in gathering. Above ZeRO stage 0 a weight is
     a view of DeepSpeed's buffers, and needs a `copy`.
     """
@@ -141,7 +141,7 @@ def load_state(folder: Path, engine: Any, spec: LearnerSpec, *, rank: int, world
         raise LearnerError(f"the checkpoint at {folder} was written with {name}={was}; this learner has {now}")
     has_merged = spec.learner.lora.rank and not (folder / "policy" / WEIGHTS).is_file()
     files = [learner / ADAPTERS] if has_merged else sorted((folder / "policy").glob("*.safetensors"))
-    _load_weights(files, engine, sharded=stage == 3, rank=rank)
+    load_weights(files, engine, sharded=stage == 3, rank=rank)
     try:
         file = learner / f"rank-{rank if stage > 0 else 0}.pt"
         payload = torch.load(file, map_location="cpu", weights_only=True, mmap=True)
@@ -167,8 +167,8 @@ def _copy_beside(leaf: torch.Tensor, name: str, saved: torch.Tensor) -> torch.Te
     return saved.to(leaf.device, dtype, copy=True)
 
 
-def _load_weights(files: Sequence[Path], engine: Any, *, sharded: bool, rank: int) -> None:
-    """Loads the trained parameters from safetensors."""
+def load_weights(files: Sequence[Path], engine: Any, *, sharded: bool, rank: int) -> None:
+    """Loads the trained parameters from safetensors. Collective with `sharded`. Raises LearnerError."""
     saved: dict[str, torch.Tensor] = {}
     for file in files:
         try:

@@ -188,10 +188,14 @@ class GuardedAdamW(torch.optim.AdamW):
             super().step(closure)
 
 
-def build_optimizer(module: nn.Module, config: LearnerConfig) -> torch.optim.AdamW:
-    """torch's fused AdamW. `weight_decay` applies to matrices, not to vectors (norms, biases)."""
+def build_optimizer(
+    module: nn.Module, config: LearnerConfig, groups: list[dict[str, Any]] | None = None
+) -> torch.optim.AdamW:
+    """torch's fused AdamW. Without own `groups` of parameters, `weight_decay` applies to matrices, not to vectors
+    (norms, biases).
+    """
     parameters = [p for p in module.parameters() if p.requires_grad]
-    groups: list[dict[str, Any]] = [
+    groups = groups or [
         {"params": [p for p in parameters if p.dim() >= 2], "weight_decay": config.weight_decay},
         {"params": [p for p in parameters if p.dim() < 2], "weight_decay": 0.0},
     ]

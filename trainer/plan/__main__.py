@@ -39,7 +39,17 @@ from trainer.plan.movable import describe_stuck_weights
 from trainer.plan.recipe import find_misfits
 from trainer.plan.scaling import scaled
 from trainer.plan.stages import without_skipped_sft
-from trainer.plan.text import MODELLED, chosen, cost, describe_disk, describe_slow_embedding, places, table, transport
+from trainer.plan.text import (
+    MODELLED,
+    chosen,
+    cost,
+    describe_disk,
+    describe_sft_cost,
+    describe_slow_embedding,
+    places,
+    table,
+    transport,
+)
 
 MACHINE = ("plan.gpu_memory_gib", "plan.node_memory_gib", "cluster.gpus_per_node", "cluster.nodes")
 
@@ -78,6 +88,7 @@ def _plan(config: TrainConfig) -> int:
         sys.stdout.write(f"{describe_duration(config, shape, folder or _find_downloaded(config))}\n")
     else:
         sys.stdout.write(cost(config, plan, None if tasks is None else len(tasks.heldout)))
+        sys.stdout.write(describe_sft_cost(config, plan, None if tasks is None else len(tasks.sft)))
         sys.stdout.write("\nthe same over devices, each number divided as does most groups a second:\n")
         sys.stdout.write(table(scaled(config, shape, machine)))
         sys.stdout.write(f"\n{MODELLED}")

@@ -1,5 +1,6 @@
 """Turns a configuration into a plan: the needs of its actors, their places, and the cost of a step."""
 
+from collections.abc import Sequence
 from dataclasses import dataclass, replace
 
 from conf.schema.root import TrainConfig
@@ -36,8 +37,23 @@ from trainer.plan.estimate import (
 )
 from trainer.plan.inputs import device_of, learner_of, load_of, rollout_of
 from trainer.plan.layout import Demand, Machine, Place, PlanImpossible, place
+from trainer.plan.stages import limit_sft_ranks
 from trainer.plan.traffic import sync_seconds
 from trainer.plan.transfer import count_merging, count_pinned
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class SftPlan:
+    ranks: int
+    places: tuple[Place, ...]
+    """Of the ranks, and then of the processes beside them."""
+    limit: str | None
+    """Why there are fewer ranks than the stage asks for; None if there are not."""
+
+    @property
+    def demands(self) -> list[Demand]:
+        """Those of the ranks."""
+        return [one.demand for one in self.places[: self.ranks]]
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -49,10 +65,15 @@ class Plan:
     """None on a CPU, for which the cost model is not valid."""
     sequences: int
     """Sequences of full length that fit into one engine together."""
-    sft: Demand | None = None
-    """The process of the SFT stage, which frees its memory before the learner starts."""
+    sft_stage: SftPlan | None = None
+    """It frees its memory before the learner starts."""
     peak_bytes: float = 0.0
     """Expected host memory of all processes together, in the stage that needs most."""
+
+    @property
+    def sft(self) -> Demand | None:
+        """The first rank of the SFT stage, which needs most."""
+        return None if self.sft_stage is None else self.sft_stage.demands[0]
 
     @property
     def nodes(self) -> int:
@@ -72,19 +93,40 @@ def build(config: TrainConfig, shape: ModelShape, machine: Machine) -> Plan:
     pinned = count_pinned(config, shape) / width
     engines = lend_memory(workers, lent_bytes(config, shape), pinned)
     places = place([*rank_demands(config, shape), *engines, *add_answering(others, config, shape)], machine)
-    sft = sft_demand(config, shape) if config.sft.enabled else None
-    stages = [places]
-    if sft is not None:
-        beside = lend_memory(workers, lent_to_sft(config, shape), pinned) if config.sft.evaluate else []
-        stages.append(place([sft, *beside, *others], machine))
-    peak = max(sum(_expected_bytes(one.demand) for one in stage) for stage in stages)
+    sft = fit_sft(config, shape, machine) if config.sft.enabled else None
+    peak = max(count_peak(places), count_peak(sft.places) if sft else 0.0)
     gpu = config.cluster.accelerator == "gpu"
     fits = sequences_held(config, shape, machine)
     cost = None
     if gpu:
         devices = len({(one.node, device) for one in places for device in one.devices})
         cost = estimate_step(config, shape, machine, devices=devices)
-    return Plan(shape=shape, machine=machine, places=tuple(places), cost=cost, sequences=fits, sft=sft, peak_bytes=peak)
+    return Plan(
+        shape=shape, machine=machine, places=tuple(places), cost=cost, sequences=fits, sft_stage=sft, peak_bytes=peak
+    )
+
+
+def fit_sft(config: TrainConfig, shape: ModelShape, machine: Machine) -> SftPlan:
+    """The SFT stage with as many of its ranks as fit. Raises PlanImpossible if no number does, for the highest."""
+    most, limit = limit_sft_ranks(config)
+    errors = []
+    for ranks in range(most, 0, -1):
+        try:
+            places = _place_sft(config.with_sft_ranks(ranks), shape, machine)
+        except PlanImpossible as error:
+            errors.append(error)
+        else:
+            return SftPlan(ranks=ranks, places=tuple(places), limit=str(errors[-1]) if errors else limit)
+    raise errors[0]
+
+
+def _place_sft(config: TrainConfig, shape: ModelShape, machine: Machine) -> list[Place]:
+    ranks = [sft_demand(config, shape, rank) for rank in range(config.sft_ranks)]
+    engines = []
+    if config.sft.evaluate:
+        pinned = count_pinned(config, shape) / config.rollout.engine.tensor_parallel_size
+        engines = lend_memory(worker_demands(config, shape, machine), lent_to_sft(config, shape), pinned)
+    return place([*ranks, *engines, *other_demands(config)], machine)
 
 
 def estimate_step(config: TrainConfig, shape: ModelShape, machine: Machine, *, devices: int) -> StepCost:
@@ -118,7 +160,7 @@ def lent_to_sft(config: TrainConfig, shape: ModelShape) -> float:
     """The same for the SFT stage, which keeps no gradients between its steps."""
     if not config.engines_sleep:
         return 0.0
-    parts = dict(sft_demand(config, shape).gpu_parts)
+    parts = dict(sft_demand(config.with_sft_ranks(1), shape).gpu_parts)  # engines sleep only on a shared device
     in_pass = max(0.0, parts["gradients"] + parts["activations"] + parts["logits"] - count_merging(config, shape))
     return in_pass + count_asleep(config, shape)
 
@@ -133,8 +175,9 @@ def lend_memory(workers: list[Demand], needed: float, pinned: float) -> list[Dem
     return [replace(one, gpu_parts=(*one.gpu_parts, lent), host_parts=(*one.host_parts, asleep)) for one in workers]
 
 
-def _expected_bytes(demand: Demand) -> float:
-    return sum(size for name, size in demand.host_parts if name not in (LIMITS, SPARE))
+def count_peak(places: Sequence[Place]) -> float:
+    """The expected host memory of these processes together."""
+    return sum(size for one in places for name, size in one.demand.host_parts if name not in (LIMITS, SPARE))
 
 
 def sequences_held(config: TrainConfig, shape: ModelShape, machine: Machine) -> int:

@@ -34,6 +34,8 @@ class Learner:
     """Bytes of a master weight, and of each of Adam's moments."""
     in_place: bool = False
     """Whether it needs neither master weights nor a second buffer of gradients (trainer/learner/in_place.py)."""
+    small_buckets: bool = False
+    """As in `LearnerSpec`."""
 
     def trained(self, shape: ModelShape) -> int:
         """Number of parameters with a gradient."""

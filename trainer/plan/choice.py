@@ -28,7 +28,7 @@ from trainer.plan.advice import (
     find_least,
     shown,
 )
-from trainer.plan.build import Plan, build, lent_bytes, lent_to_sft
+from trainer.plan.build import Plan, build, fit_sft, lent_bytes, lent_to_sft
 from trainer.plan.demands import rank_demands, sft_demand
 from trainer.plan.embedding import count_on_device
 from trainer.plan.estimate import ENGINE_WORK_GIB, StepCost, engine_weights, kv_bytes_per_token
@@ -97,6 +97,18 @@ def find_choice(config: TrainConfig, shape: ModelShape, machine: Machine) -> dic
     """Like `choose`, for a run on GPUs; None if it fits in none of the ways."""
     fitting = list(_list_fitting(config, _valid_variants(config), shape, machine))
     return min(fitting, key=partial(_rank_layout, config))[0] if fitting else None
+
+
+def choose_for_sft(config: TrainConfig, shape: ModelShape, machine: Machine) -> dict[str, Any]:
+    """Like `choose` on GPUs, for a run that is only an SFT stage: the first change with which most ranks fit."""
+    best, most = {}, 1
+    for change, changed in _valid_variants(config):
+        with suppress(PlanImpossible):
+            stage = fit_sft(changed, shape, machine)
+            fits = change.keys() <= {TOKENS, OFFLOAD} and stage.demands[0].gpu_bytes <= _fillable(machine)
+            if fits and stage.ranks > most:
+                best, most = change, stage.ranks
+    return best if most > 1 else choose(config.with_sft_ranks(1), shape, machine)
 
 
 _Variant = tuple[dict[str, Any], TrainConfig]
@@ -190,7 +202,7 @@ def _share(config: TrainConfig, shape: ModelShape, machine: Machine) -> float:
         return min(max(wanted, config.rollout.engine.gpu_memory_utilization), math.floor(100 * room / engines) / 100)
     taken = sum(rank.gpu_bytes for rank in rank_demands(config, shape)) - lent_bytes(config, shape)
     if config.sft.enabled and config.sft.evaluate:
-        taken = max(taken, sft_demand(config, shape).gpu_bytes - lent_to_sft(config, shape))
+        taken = max(taken, sft_demand(config.with_sft_ranks(1), shape).gpu_bytes - lent_to_sft(config, shape))
     left = (_fillable(machine) - taken - config.rollout.workers * context) / machine.gpu_bytes
     return min(wanted, math.floor(100 * left / config.rollout.workers) / 100)
 

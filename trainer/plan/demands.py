@@ -9,8 +9,16 @@ from rollout.weights.transport import choose_transport, lends_weights
 from trainer.learner.spec import LOWER_OUTPUT_BYTES
 from trainer.plan.carriers import Learner
 from trainer.plan.embedding import EMBEDDER_WEIGHTS, count_on_device
-from trainer.plan.estimate import GIB, SUB_GROUP, engine_weights, kv_bytes_per_token, learner_memory, offloaded_bytes
-from trainer.plan.inputs import learner_of, rollout_of
+from trainer.plan.estimate import (
+    GIB,
+    MASTER_AND_MOMENTS,
+    SUB_GROUP,
+    engine_weights,
+    kv_bytes_per_token,
+    learner_memory,
+    offloaded_bytes,
+)
+from trainer.plan.inputs import learner_of, rollout_of, sft_learner_of
 from trainer.plan.layout import Demand, Machine
 from trainer.plan.transfer import count_chunks, count_offered, count_shared
 
@@ -131,37 +139,54 @@ def _asleep(config: TrainConfig, shape: ModelShape) -> tuple[tuple[str, float], 
     return (("sleeping weights", count_asleep(config, shape)),) if config.learner_sleeps else ()
 
 
-def sft_demand(config: TrainConfig, shape: ModelShape) -> Demand:
-    """The SFT stage is one process whose trained weights are float32, however the learner is divided."""
-    alone = replace(learner_of(config), ranks=1, zero_stage=0, reference=False, offload=False, frozen=config.sft_frozen)
-    alone = replace(alone, shared_prefix=config.sft.packing == "shared_prefix", longest=config.sft.max_tokens)
-    memory = replace(learner_memory(shape, alone), buffers=0.0, update=0.0)  # it does not use DeepSpeed
-    gpu = config.cluster.accelerator == "gpu"
-    offloaded: tuple[tuple[str, float], ...] = ()
-    if gpu and config.learner.offloads:  # with copies of the trained weights and of their gradients
-        offloaded, memory = (("optimizer", memory.optimizer + 2 * memory.gradients),), replace(memory, optimizer=0.0)
+def sft_demand(config: TrainConfig, shape: ModelShape, rank: int = 0) -> Demand:
+    """One of the SFT stage's ranks. Rank 0 needs most, because it writes and sends the weights."""
+    learner, gpu = sft_learner_of(config), config.cluster.accelerator == "gpu"
+    memory = learner_memory(shape, learner)
+    offloaded = offloaded_bytes(shape, learner)
+    if learner.ranks == 1:  # it does not use DeepSpeed
+        memory = replace(memory, buffers=0.0, update=0.0)
+        if gpu and config.learner.offloads:  # with copies of the trained weights and of their gradients
+            offloaded, memory = memory.optimizer + 2 * memory.gradients, replace(memory, optimizer=0.0)
     tensors = tuple(asdict(memory).items())
-    process = ("process", config.plan.process_gib * GIB)
     on_device = [*tensors, ("context", config.plan.device_overhead_gib * GIB)]
-    written = _find_second_copy(config, shape, alone, writes=True)
-    on_host = [process, written, *offloaded] if gpu else [process, *tensors, *([written] if alone.adapter_rank else [])]
-    if not gpu and alone.shared_prefix and alone.frozen[1] and (config.sft.epochs is None or config.sft.epochs > 1):
+    on_host = [("process", config.plan.process_gib * GIB), *(() if gpu else tensors)]
+    if rank == 0 and (gpu or learner.adapter_rank or learner.zero_stage):
+        on_host.append(_find_sft_copy(config, shape, learner))
+    if offloaded:
+        on_host.append(("optimizer", offloaded))
+    repeats = config.sft.epochs is None or config.sft.epochs > 1
+    if not gpu and learner.shared_prefix and learner.frozen[1] and repeats:
         on_host.append(("outputs of frozen layers", LOWER_OUTPUT_BYTES))
-    if config.sft.evaluate:
+    if config.sft.evaluate and rank == 0:
         by_host = choose_transport(config) == "shared_memory"
         (on_host if by_host else on_device).append(("weights to send", count_offered(config, shape, config.sft_frozen)))
         on_device.append(("chunks to send", count_chunks(config, shape)))
         on_host.extend(_asleep(config, shape))
     return Demand(
-        name="SFT stage",
+        name="SFT stage" if learner.ranks == 1 else f"SFT rank {rank}",
         gpus=config.cluster.learner_gpus if gpu else 0.0,
         gpu_parts=tuple(on_device) if gpu else (),
         host_parts=tuple(on_host),
-        remedy="lower learner.micro_batch_tokens, set learner.gradient_checkpointing=true, or train adapters with "
-        "learner.lora.rank=32 at ten times the rates; more learner.ranks do not help, because SFT runs in one process",
+        remedy="lower learner.micro_batch_tokens, set learner.gradient_checkpointing=true, train adapters with "
+        "learner.lora.rank=32 at ten times the rates, or shard with a higher learner.zero_stage over more "
+        "learner.ranks (sft.ranks for quorum sft)",
         host_remedy=MORE_HOST if gpu else "",
+        fewer=("sft.ranks",) if learner.ranks > 1 else (),
         narrower="cluster.learner_gpus",
     )
+
+
+def _find_sft_copy(config: TrainConfig, shape: ModelShape, learner: Learner) -> tuple[str, float]:
+    """The largest of what rank 0 gathers in host memory: the policy, or the whole float32 tensors of a checkpoint."""
+    policy = _find_second_copy(config, shape, learner, writes=True)
+    if learner.ranks == 1:
+        return policy
+    if not learner.adapter_rank:  # it is written in float32
+        policy = ("policy to write", max(policy[1], 4.0 * shape.parameters))
+    checkpoint = ("checkpoint to write", float(MASTER_AND_MOMENTS * learner.trained(shape)))
+    is_copied = config.sft.every > 0 and (learner.on_gpu or learner.zero_stage > 0)
+    return checkpoint if is_copied and checkpoint[1] > policy[1] else policy
 
 
 def worker_demands(config: TrainConfig, shape: ModelShape, machine: Machine) -> list[Demand]:

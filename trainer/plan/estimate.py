@@ -14,7 +14,7 @@ from math import ceil
 from statistics import harmonic_mean
 
 from rollout.shape import ModelShape
-from trainer.learner.spec import BUCKET
+from trainer.learner.spec import BUCKET, size_small_bucket
 from trainer.plan.autocast import count_pass
 from trainer.plan.carriers import Device, Learner, Rollout, StepLoad
 
@@ -76,7 +76,7 @@ def learner_memory(shape: ModelShape, learner: Learner) -> LearnerMemory:
     if stage > 0:
         weights = learner.weight_bytes * count / (ranks if stage == 3 else 1)
         gradients = learner.weight_bytes * trained / (ranks if stage >= 2 else 1)
-        only_moments = learner.in_place or (stage == 3 and learner.state_bytes == 2)
+        only_moments = learner.in_place or (stage == 3 and learner.state_bytes == learner.weight_bytes)
         optimizer = learner.state_bytes * (2 if only_moments else 3) * trained / ranks
     if learner.offload:
         gradients, optimizer = gradients * (stage == 1), 0.0
@@ -106,14 +106,18 @@ def learner_memory(shape: ModelShape, learner: Learner) -> LearnerMemory:
 def _copies(shape: ModelShape, learner: Learner) -> tuple[float, float]:
     """Bytes that DeepSpeed holds besides weights, gradients and optimizer: in a backward pass, and in the step."""
     stage, size, trained = learner.zero_stage, learner.weight_bytes, learner.trained(shape)
-    own, bucket = trained / learner.ranks, min(BUCKET, trained)
+    own, bucket, sub_group = trained / learner.ranks, min(BUCKET, trained), SUB_GROUP
     if stage == 0:
         return 0.0, 4.0 * bucket
+    if learner.small_buckets:
+        # DeepSpeed never divides a parameter among buckets.
+        sub_group = max(2 * size_small_bucket(shape.parameters), shape.vocabulary * shape.hidden)
+        bucket = min(bucket, sub_group)
     # The gradients are joined into one tensor, which is then converted to the format of the master weights.
     flat = size if size == learner.state_bytes else size + learner.state_bytes
     if stage == 3:
-        gathered = min(SUB_GROUP, shape.parameters) * (learner.ranks > 1)
-        return size * (3.0 * bucket + gathered), size * bucket + flat * min(own, SUB_GROUP) * (not learner.offload)
+        gathered = min(sub_group, shape.parameters) * (learner.ranks > 1)
+        return size * (3.0 * bucket + gathered), size * bucket + flat * min(own, sub_group) * (not learner.offload)
     largest = max(shape.vocabulary, shape.intermediate) * shape.hidden
     if learner.adapter_rank:
         largest = learner.adapter_rank * max(shape.intermediate, shape.hidden)

@@ -37,6 +37,24 @@ def learner_of(config: TrainConfig) -> Learner:
     )
 
 
+def sft_learner_of(config: TrainConfig) -> Learner:
+    """The ranks of the SFT stage. A single one does not use DeepSpeed, and its trained weights are float32."""
+    ranks, learner = config.sft_ranks, learner_of(config)
+    return replace(
+        learner,
+        ranks=ranks,
+        zero_stage=learner.zero_stage if ranks > 1 else 0,
+        offload=learner.offload and ranks > 1,
+        reference=False,
+        frozen=config.sft_frozen,
+        shared_prefix=config.sft.packing == "shared_prefix",
+        longest=config.sft.max_tokens,
+        state_bytes=4,
+        in_place=False,
+        small_buckets=True,
+    )
+
+
 def rollout_of(config: TrainConfig) -> Rollout:
     engine = config.rollout.engine
     return Rollout(
@@ -80,9 +98,10 @@ def link_speed(config: TrainConfig, *, between_machines: bool) -> float:
     return TCP_BYTES_S if between_machines else LINK_BYTES_S
 
 
-def device_of(config: TrainConfig, machine: Machine | None = None) -> Device:
+def device_of(config: TrainConfig, machine: Machine | None = None, *, ranks: int | None = None) -> Device:
+    """`ranks`: those that exchange gradients, if not the learner's."""
     plan, card = config.plan, card_of(config, machine)
-    ranks_apart = spans_machines(config) and config.learner.ranks > config.cluster.gpus_per_node
+    ranks_apart = spans_machines(config) and (ranks or config.learner.ranks) > config.cluster.gpus_per_node
     return Device(
         train_flops=card.tflops * 1e12 * plan.train_efficiency,
         prefill_flops=card.tflops * 1e12 * plan.prefill_efficiency,

@@ -5,15 +5,18 @@ anything starts.
 import json
 import logging
 import os
+from collections.abc import Callable
+from contextlib import suppress
 from pathlib import Path
+from typing import Any
 
 from conf.schema.root import TrainConfig
 from rollout.container import total_memory
 from rollout.shape import PUBLISHED, ModelShape, ShapeUnknown, from_config, shape_of
 from rollout.tasks import TaskSet
-from trainer.plan.advice import applied, shown
-from trainer.plan.build import checkpoint_bytes
-from trainer.plan.choice import checked_plan, choose
+from trainer.plan.advice import applied, check_layers, shown
+from trainer.plan.build import checkpoint_bytes, fit_sft
+from trainer.plan.choice import checked_plan, choose, choose_for_sft
 from trainer.plan.data_memory import describe_data, describe_shortage
 from trainer.plan.devices import visible_devices
 from trainer.plan.disk import check_disk
@@ -21,8 +24,8 @@ from trainer.plan.duration import describe_duration
 from trainer.plan.engine_cache import count_cache
 from trainer.plan.layout import GIB, Machine, PlanImpossible
 from trainer.plan.recipe import find_misfits
-from trainer.plan.stages import without_skipped_sft
-from trainer.plan.text import brief, chosen, describe_slow_embedding
+from trainer.plan.stages import limit_sft_ranks, without_skipped_sft
+from trainer.plan.text import brief, chosen, describe_fewer_ranks, describe_kinds, describe_slow_embedding
 
 _NO_SHAPE = (ShapeUnknown, OSError, KeyError, ValueError)
 SLOW_PARAMETERS = 50e6
@@ -114,7 +117,36 @@ def _shape(config: TrainConfig, policy: Path | None) -> ModelShape:
     return from_config(json.loads((policy / "config.json").read_text(encoding="utf-8")))
 
 
-def with_choices(config: TrainConfig, policy: Path | None, tasks: TaskSet | None = None) -> TrainConfig:
+def with_layout(config: TrainConfig, policy: Path | None, tasks: TaskSet, *, sft_alone: bool) -> TrainConfig:
+    """`with_choices`, and the ranks that the SFT stage gets. It logs why they are fewer than the stage asks for."""
+    if sft_alone:
+        config = config.with_sft_ranks(config.sft.ranks or 1)
+    elif config.sft.enabled and config.sft_ranks > config.learner.ranks:
+        logger.info(describe_fewer_ranks(config.learner.ranks, f"the job holds learner.ranks={config.learner.ranks}"))
+        config = config.with_sft_ranks(config.learner.ranks)
+    if sft_alone:
+        config = with_choices(config, policy, chooser=choose_for_sft if config.sft_ranks > 1 else choose)
+    else:
+        config = with_choices(config, policy, tasks)
+    if config.sft_ranks == 1 or not (sft_alone or without_skipped_sft(config, tasks).sft.enabled):
+        return config
+    ranks, limit = limit_sft_ranks(config)
+    if config.plan.refuse:
+        with suppress(*_NO_SHAPE, PlanImpossible):  # `check_plan` says why
+            stage = fit_sft(config, _shape(config, policy), _machine(config))
+            ranks, limit = stage.ranks, stage.limit
+    if limit is not None:
+        logger.info(describe_fewer_ranks(ranks, limit))
+    return config.with_sft_ranks(ranks)
+
+
+def with_choices(
+    config: TrainConfig,
+    policy: Path | None,
+    tasks: TaskSet | None = None,
+    *,
+    chooser: Callable[[TrainConfig, ModelShape, Machine], dict[str, Any]] = choose,
+) -> TrainConfig:
     """The configuration with what the plan chooses for the run's GPUs, which is logged. If no plan can be made it is
     unchanged, and `check_plan` says why.
     """
@@ -122,7 +154,7 @@ def with_choices(config: TrainConfig, policy: Path | None, tasks: TaskSet | None
         return config
     try:
         machine = _machine(config)
-        change = choose(without_skipped_sft(config, tasks), _shape(config, policy), machine)
+        change = chooser(without_skipped_sft(config, tasks), _shape(config, policy), machine)
     except (*_NO_SHAPE, PlanImpossible):
         return config
     if not change:
@@ -144,7 +176,9 @@ def with_planned_cache(config: TrainConfig, policy: Path | None) -> TrainConfig:
     return config.model_copy(update={"plan": config.plan.with_cache_bytes(cache_bytes)})
 
 
-def check_plan(config: TrainConfig, policy: Path | None, tasks: TaskSet | None = None) -> None:
+def check_plan(
+    config: TrainConfig, policy: Path | None, tasks: TaskSet | None = None, *, sft_alone: bool = False
+) -> None:
     """Checks a run against its plan. `policy` is the model's folder, if it exists already. With `tasks`, a long
     run on this machine's CPU also says its minutes.
 
@@ -161,6 +195,9 @@ def check_plan(config: TrainConfig, policy: Path | None, tasks: TaskSet | None =
         logger.warning(f"warning: {sentence}")
     try:
         check_disk(config, checkpoint_bytes(config, shape))
+        if sft_alone and config.sft_ranks > 1:  # its ranks may hold a model that the learner's could not
+            _check_sft_ranks(config, shape)
+            return
         plan = checked_plan(config, shape, _machine)
     except PlanImpossible as error:
         if config.plan.refuse:
@@ -178,3 +215,10 @@ def check_plan(config: TrainConfig, policy: Path | None, tasks: TaskSet | None =
     open_ended = config.pipeline.minutes is None and config.resume == "never"
     if tasks is not None and plan.cost is None and shape.parameters >= SLOW_PARAMETERS and open_ended:
         logger.info(f"plan: {describe_duration(config, shape, policy, tasks)}")
+
+
+def _check_sft_ranks(config: TrainConfig, shape: ModelShape) -> None:
+    check_layers(config, shape)
+    stage = fit_sft(config, shape, _machine(config))
+    for line in describe_kinds([one.demand for one in stage.places]):
+        logger.info(f"plan: {line}")

@@ -11,6 +11,8 @@ from conf.schema.root import TrainConfig
 from rollout.shape import ModelShape
 from trainer.evaluation.evaluate import CONCURRENT_TASKS
 from trainer.evaluation.schedule import count_evaluations
+from trainer.plan.inputs import sft_learner_of
+from trainer.plan.stages import limit_sft_ranks
 
 DISTINCT = 0.5
 """Share of a group's sampled tokens that are not also in the beginning of another completion."""
@@ -22,6 +24,8 @@ DECODING = 2.0
 """Cost of a decoded token, in tokens of a prompt: few rows use a core badly, and each is sampled."""
 THREADS = 0.6
 """n threads of one process work as n of the probe's cores to this power do. The probe has the caches to itself."""
+BUSIEST = 1.1
+"""The work of the busiest SFT rank, in even shares of a step. Ranks also repeat the schemas that they share."""
 UPDATE_BYTES = 120
 """Bytes that are moved for a trained parameter in a step: by its gradient, by Adam, and on its way to the engines."""
 START_IMPORTS = 12
@@ -125,10 +129,15 @@ class _Costs:
 
     def sft_step_s(self, tokens: Tokens) -> float:
         sft = self.config.sft
-        speed = min(self.cores, sft.threads) ** THREADS
+        threads, (ranks, _) = min(self.cores, sft.threads), limit_sft_ranks(self.config)
+        speed = min(threads, ranks * (threads / ranks) ** THREADS)
         answers = sft.batch_size * tokens.answer
         epochs = max(1.0, sft.epochs or 1.0) if sft.packing == "shared_prefix" else 1.0
-        return self.training_s(tokens.sft_prompts, answers, self.config.sft_frozen, speed, epochs)
+        step_s = self.training_s(tokens.sft_prompts, answers, self.config.sft_frozen, speed, epochs)
+        if ranks == 1:
+            return step_s
+        exchange_s = UPDATE_BYTES * sft_learner_of(self.config).trained(self.shape) / self.core.bytes_per_s
+        return BUSIEST * step_s + exchange_s
 
     def grpo_step_s(self, tokens: Tokens) -> float:
         config, learner = self.config, self.config.learner

@@ -1,5 +1,6 @@
 """A plan as text."""
 
+import math
 from collections.abc import Sequence
 from dataclasses import replace
 
@@ -12,18 +13,19 @@ from trainer.plan.carriers import StepLoad
 from trainer.plan.demands import HELDOUT_TASKS
 from trainer.plan.disk import count_most
 from trainer.plan.embedding import count_on_device
-from trainer.plan.estimate import count_running, generate_seconds
-from trainer.plan.inputs import TCP_BYTES_S, card_of, device_of, load_of, rollout_of, spans_machines
+from trainer.plan.estimate import count_running, generate_seconds, train_seconds
+from trainer.plan.inputs import TCP_BYTES_S, card_of, device_of, load_of, rollout_of, sft_learner_of, spans_machines
 from trainer.plan.layout import GIB, Demand, Machine
 from trainer.plan.scaling import Scaled
 from trainer.plan.traffic import count_traffic
 from trainer.plan.transfer import count_read, count_sent, keeps_adapters
+from trainer.sft.order import step_count
 
 TRANSPORTS = {"shared_memory": "shared memory", "ipc": "CUDA IPC", "nccl": "NCCL"}
 SLOW_EMBEDDING = 0.25
 MODELLED = """\
 Modelled: memory by counting tensors, seconds by dividing FLOPs and bytes by what plan.* says a device does. Left out:
-the execution of queries, SFT, stragglers, fragmentation. Devices, their efficiencies and prices are
+the execution of queries, stragglers, fragmentation. Devices, their efficiencies and prices are
 your settings (plan.*), not measurements.
 """
 
@@ -31,8 +33,10 @@ your settings (plan.*), not measurements.
 def places(plan: Plan) -> str:
     """The place and the needs of each actor."""
     machine, lines = plan.machine, []
-    if plan.sft is not None:
-        lines.append(f"{plan.sft.name:<18} before the learner: {_all_needs(plan.sft)}")
+    if plan.sft_stage is not None:
+        lines += [f"{one.name:<18} before the learner: {_all_needs(one)}" for one in plan.sft_stage.demands]
+        if plan.sft_stage.limit is not None:
+            lines.append(describe_fewer_ranks(plan.sft_stage.ranks, plan.sft_stage.limit))
     for one in plan.places:
         device = f" device {','.join(str(number) for number in one.devices)}" if one.devices else ""
         lines.append(f"{one.demand.name:<18} node {one.node}{device}: {_all_needs(one.demand)}")
@@ -76,14 +80,23 @@ def _peak(plan: Plan) -> str:
 
 def brief(plan: Plan) -> list[str]:
     """One line for each kind of actor, shown when a run starts."""
-    kinds: dict[str, list[Demand]] = {} if plan.sft is None else {plan.sft.name: [plan.sft]}
-    for one in plan.places:
-        kinds.setdefault(one.demand.name.rstrip(" 0123456789"), []).append(one.demand)
+    sft = [] if plan.sft_stage is None else plan.sft_stage.demands
+    return [*describe_kinds([*sft, *(one.demand for one in plan.places)]), _peak(plan)]
+
+
+def describe_fewer_ranks(ranks: int, reason: str) -> str:
+    return f"SFT runs on only {ranks} rank{'s' * (ranks > 1)}: {reason}"
+
+
+def describe_kinds(actors: Sequence[Demand]) -> list[str]:
+    kinds: dict[str, list[Demand]] = {}
+    for one in actors:
+        kinds.setdefault(one.name.rstrip(" 0123456789"), []).append(one)
     lines = []
     for name, demands in kinds.items():
         gpu = f", {demands[0].gpu_bytes / GIB:.1f} GiB device memory" if demands[0].gpus else ""
         lines.append(f"{len(demands)} x {name}{gpu}, {max(d.host_bytes for d in demands) / GIB:.1f} GiB host memory")
-    return [*lines, _peak(plan)]
+    return lines
 
 
 def cost(config: TrainConfig, plan: Plan, heldout: int | None = None) -> str:
@@ -118,6 +131,27 @@ def cost(config: TrainConfig, plan: Plan, heldout: int | None = None) -> str:
         f"${whole_s * step.dollars / step.step_s:,.0f}\n"
         f"evaluations take {100 * evaluations_s / whole_s:.0f} % of that time\n"
     )
+
+
+def describe_sft_cost(config: TrainConfig, plan: Plan, questions: int | None) -> str:
+    """A line with the time of the SFT stage's steps on GPUs, if there is a stage. It has so many `questions`, if the
+    data could be read.
+    """
+    if plan.sft_stage is None:
+        return ""
+    sft, ranks = config.sft, plan.sft_stage.ranks
+    usual, learner = load_of(config), sft_learner_of(config.with_sft_ranks(ranks))
+    answer = min(usual.completion_tokens, sft.max_tokens / 2)
+    prompt = min(usual.prompt_tokens, sft.max_tokens - answer)
+    load = replace(usual, prompts=sft.batch_size, group=1, prompt_tokens=prompt, completion_tokens=answer)
+    device = device_of(config, plan.machine, ranks=ranks)
+    step_s = train_seconds(plan.shape, learner, load, device)
+    said = f"SFT on {ranks} rank{'s' * (ranks > 1)}: at most {step_s:.2f} s a step"
+    if sft.epochs is not None and questions is None:
+        return f"{said}\n"
+    steps = step_count(sft, questions or 0)
+    minutes = min(steps * step_s / 60, config.sft_minutes or math.inf)
+    return f"{said}, and {minutes:,.1f} minutes for its {steps:,} steps\n"
 
 
 def _sample_seconds(config: TrainConfig, plan: Plan, load: StepLoad) -> float:

@@ -11,7 +11,7 @@ from itertools import takewhile
 from typing import Literal
 
 from conf.errors import QuorumError
-from trainer.batch.sequences import TrainingSequence
+from trainer.batch.sequences import TrainingSequence, divide
 from trainer.batch.tree import tree_size
 from trainer.learner.packing import PACKERS, PackedBatch
 from trainer.sft.corpus import Example
@@ -23,10 +23,30 @@ WORTH = 0.9
 
 def packed(examples: Sequence[Example], packing: Packing, *, budget: int) -> list[PackedBatch]:
     """Forward passes over the examples, each with at most `budget` tokens. Raises SequenceTooLong."""
+    return PACKERS[packing](list_sequences(examples, packing), budget=budget)
+
+
+def list_sequences(examples: Sequence[Example], packing: Packing) -> list[TrainingSequence]:
+    """The examples as the learner's sequences. Those that share a beginning are a group."""
     groups = [[example] for example in examples]
     if packing == "shared_prefix":
         groups = [part for members in by_database(examples) for part in _by_first_token(members)]
-    return PACKERS[packing]([s for n, members in enumerate(groups) for s in _sequences(n, members)], budget=budget)
+    return [sequence for number, members in enumerate(groups) for sequence in _sequences(number, members)]
+
+
+def divide_step(examples: Sequence[Example], packing: Packing, ranks: int) -> list[list[Example]]:
+    """The examples of each rank, so that all compute about as many tokens. A rank may get none.
+
+    >>> step = [Example(input_ids=(1,) * length, prompt_tokens=1) for length in (2, 9, 3, 8, 4)]
+    >>> [[len(one.input_ids) for one in own] for own in divide_step(step, "padded", 2)]
+    [[9, 4, 2], [8, 3]]
+    """
+    if packing == "padded":
+        longest_first = sorted(examples, key=lambda example: -len(example.input_ids))
+        return [longest_first[rank::ranks] for rank in range(ranks)]
+    # Each is a group of its own, because all questions of a step may be about one database.
+    shares = divide(list_sequences(examples, "padded"), updates=1, ranks=ranks)
+    return [[examples[index] for index in indices] for (indices,) in shares]
 
 
 def by_database(examples: Sequence[Example]) -> list[list[Example]]:

@@ -1,6 +1,6 @@
-"""The SFT stage in the actor that hosts it. trainer/sft/task.py is the driver's side, and shows their messages."""
+"""A rank of the SFT stage in the actor that hosts it. trainer/sft/task.py shows their messages."""
 
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 from pathlib import Path
@@ -10,11 +10,14 @@ from typing import TYPE_CHECKING, Any
 from conf.imports import hide_module, import_for_text
 from conf.schema.root import TrainConfig
 from records.heldout import Evaluated
+from rewards.ray_files import fetch_folder
 from rewards.same_code import check_same_code
 from rollout.tasks import TaskSet
 from rollout.weights.handle import Incarnation
 from rollout.weights.transport import sends_adapters
+from trainer.learner.actor import import_deepspeed
 from trainer.learner.allocator import set_up_allocator
+from trainer.learner.spec import Rendezvous
 from trainer.sft.progress import MemoryChannel
 from trainer.weights.sender import WeightSender
 from trainer.workers.services import can_expand_segments, weight_sender
@@ -23,6 +26,7 @@ if TYPE_CHECKING:
     from transformers import PreTrainedModel
 
     from trainer.learner.storage import HostCopies
+    from trainer.sft.stage import StageInputs
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -31,25 +35,50 @@ class Due:
 
     step: int
     base: Path
-    """Folder of the starting model, with its tokenizer."""
+    """The driver's folder of the starting model, with its tokenizer."""
 
 
-def import_stage() -> Callable[..., Any]:
-    """Imports the stage with its libraries. Returns `trainer.sft.stage.tune`."""
+def import_stage() -> None:
+    """Imports the stage with its libraries."""
     with import_for_text(), hide_module("wandb"):  # TRL would import it, for most of a second
-        from trainer.sft.stage import tune
-    return tune
+        import trainer.sft.stage  # noqa: F401
+
+
+def set_up_process(config: TrainConfig, *, sharded: bool) -> None:
+    """Comes before anything imports torch, and may be called again. `sharded`: for one of several ranks."""
+    check_same_code()
+    if config.cluster.accelerator == "gpu":
+        set_up_allocator(expandable=can_expand_segments(config))
+    import_stage()
+    if sharded:
+        with import_for_text():
+            import_deepspeed()
+
+
+def read_inputs(config: TrainConfig, tasks: TaskSet, place: Path) -> "StageInputs":
+    """`trainer.sft.stage.prepare_inputs` for other processes. Raises QuorumError."""
+    set_up_process(config, sharded=False)
+    from trainer.sft.stage import prepare_inputs
+
+    return prepare_inputs(config, tasks, place)
 
 
 class SftProcess:
-    """Runs the stage in a thread of the actor that hosts it."""
+    """Runs one rank of the stage in a thread of the actor that hosts it."""
 
-    def __init__(self, config: TrainConfig, tasks: TaskSet, name: str, pass_limit: int | None = None) -> None:
-        check_same_code()
-        if config.cluster.accelerator == "gpu":
-            set_up_allocator(expandable=can_expand_segments(config))
-        tune = import_stage()
-        self._config = config
+    def __init__(
+        self,
+        config: TrainConfig,
+        source: "TaskSet | StageInputs",
+        place: Path,
+        pass_limit: int | None = None,
+        rendezvous: Rendezvous | None = None,
+    ) -> None:
+        """`source`: a single rank that sees the databases makes its examples itself, which spares their way through
+        Ray. `place`: the folder of the checkpoints. `rendezvous`: None for a single rank.
+        """
+        set_up_process(config, sharded=rendezvous is not None)
+        self._config, self._rendezvous = config, rendezvous
         self._model: PreTrainedModel | None = None
         self._base = Path()
         self._sender: WeightSender | None = None
@@ -57,38 +86,53 @@ class SftProcess:
         self._messages: SimpleQueue[Any] = SimpleQueue()
         self._accuracies: SimpleQueue[Evaluated] = SimpleQueue()
         thread = ThreadPoolExecutor(1, thread_name_prefix="SFT")
-        alone = hide_module("deepspeed")(tune)  # accelerate would import it, only to ask whether it wraps the model
-        memory = MemoryChannel(send=self._messages.put, limit=pass_limit, tries_largest=config.tries_largest_pass)
-        self._policy = thread.submit(
-            alone, config, tasks, self._messages.put, self._evaluated, name=name, memory=memory
-        )
+        self._policy = thread.submit(self._train, source, place, pass_limit)
         self._policy.add_done_callback(lambda _: self._messages.put(None))
         thread.shutdown(wait=False)  # so that it ends with the stage, and its OpenMP threads with it
 
+    def _train(self, source: "TaskSet | StageInputs", place: Path, pass_limit: int | None) -> Path:
+        from trainer.sft.stage import make_policy, prepare_inputs
+
+        config, send = self._config, self._messages.put
+        memory = MemoryChannel(send=send, limit=pass_limit, tries_largest=config.tries_largest_pass)
+        with hide_module("deepspeed"):  # accelerate would import it, only to ask whether it wraps the model
+            inputs = prepare_inputs(config, source, place) if isinstance(source, TaskSet) else source
+            return make_policy(config, inputs, send, self._evaluated, memory=memory, rendezvous=self._rendezvous)
+
     def next(self, accuracy: Evaluated | None = None) -> Any:
-        """The next SftProgress, Due, LoweredLimit or PassTrial, and at the end the policy's folder. `accuracy` is the
-        result of the requested evaluation.
+        """The next SftProgress, Due, LoweredLimit or PassTrial, and at the end the policy's folder. All ranks have the
+        same kinds in the same order. `accuracy` is the result of the requested evaluation.
 
         Raises the stage's QuorumError.
         """
         if accuracy is not None:
             self._accuracies.put(accuracy)
         message = self._messages.get()
-        return self._policy.result().folder.resolve() if message is None else message
+        return self._policy.result() if message is None else message
 
     def publish(self, version: int, engines: Sequence[Incarnation]) -> Any:
-        """Offers the weights to the engines while the thread waits for their accuracy."""
+        """Offers the weights to the engines while the thread waits for their accuracy. Collective. Returns a handle on
+        rank 0, and None on the others.
+        """
         from trainer.learner.adapters import gathered_adapters, publish_adapters
         from trainer.learner.policy import gathered_weights
 
         assert self._model is not None, "only an evaluation that is due asks for weights"
+        config, model, rendezvous = self._config, self._model, self._rendezvous
+        sharded = rendezvous is not None and config.learner.zero_stage == 3
+        if sends_adapters(config):
+            weights = gathered_adapters(model, Path(fetch_folder(str(self._base))), sharded=sharded)
+        else:
+            # Every engine starts with the frozen weights, from the same folder as the stage.
+            weights = gathered_weights(model, sharded=sharded, frozen=not config.sft_frozen[0])
+        if rendezvous is not None and rendezvous.rank != 0:
+            for _ in weights:
+                pass
+            return None
         if self._sender is None:
-            self._sender = weight_sender(self._config)()
-        if sends_adapters(self._config):
-            adapters = gathered_adapters(self._model, self._base, sharded=False)
-            return publish_adapters(self._sender, adapters, version, model=self._model, folder=str(self._base))
-        # Every engine starts with the frozen weights, from the same folder as the stage.
-        weights = gathered_weights(self._model, sharded=False, frozen=not self._config.sft_frozen[0])
+            self._sender = weight_sender(config)()
+        if sends_adapters(config):
+            return publish_adapters(self._sender, weights, version, model=model, folder=str(self._base))
         return self._sender.publish(weights, version, engines=engines)
 
     def close(self) -> None:
@@ -99,7 +143,7 @@ class SftProcess:
     def _evaluated(self, model: "PreTrainedModel", base: Path, step: int) -> Evaluated:
         from trainer.learner.storage import HostCopies
 
-        self._model, self._base = model, base.resolve()
+        self._model, self._base = model, base
         if self._config.learner_sleeps:
             self._on_host = self._on_host or HostCopies(model, "cuda")
             self._on_host.sleep()

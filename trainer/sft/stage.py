@@ -20,12 +20,14 @@ from conf.errors import QuorumError
 from conf.schema.root import TrainConfig
 from records.carried import carried_by_training, write_carried
 from records.heldout import Evaluated
+from rewards.ray_files import fetch_folder, writing_for_driver
 from rollout.prompt.tokenizer import load_tokenizer
 from rollout.tasks import mix_weights
 from rollout.tasks.carriers import Dropped, TaskSet
 from trainer.learner.frozen import freeze
 from trainer.learner.fused import fuse
 from trainer.learner.policy import Policy, add_adapters, gathered_weights, load_model
+from trainer.learner.spec import Rendezvous
 from trainer.learner.state import save_policy
 from trainer.learner.storage import keep_base_narrow, narrow_frozen, widen
 from trainer.model_folder import copy_model
@@ -41,10 +43,12 @@ from trainer.sft.cache import (
     seed_of,
     working,
 )
+from trainer.sft.checkpoints import name_incoming
 from trainer.sft.corpus import Corpus, Example, build_corpus
 from trainer.sft.order import checkpoint_interval, portion_size, steps_of
 from trainer.sft.packing import check_sharing
 from trainer.sft.progress import NO_RUN, MemoryChannel, keeps_base, replay_history
+from trainer.sft.shards import Shards, specify_rank
 from trainer.sft.trainer import Report, fine_tune
 
 Evaluate = Callable[[PreTrainedModel, Path, int], Evaluated]
@@ -64,6 +68,17 @@ class TunedPolicy:
         return left_out(self.folder)
 
 
+@dataclass(frozen=True, kw_only=True, slots=True)
+class StageInputs:
+    """What the ranks need. Its paths are those of the driver's machine."""
+
+    base: Path
+    """The folder of the starting model."""
+    place: Path
+    """The folder of the checkpoints."""
+    corpus: Corpus
+
+
 def tune(
     config: TrainConfig,
     tasks: TaskSet,
@@ -73,7 +88,7 @@ def tune(
     name: str | None = None,
     memory: MemoryChannel = NO_RUN,
 ) -> TunedPolicy:
-    """Runs the stage. Reports its whole progress, including that of earlier runs. `evaluate` is needed with
+    """Runs the stage in this process. Reports its whole progress, also that of earlier runs. `evaluate` is needed with
     sft.evaluate. `name` is the stage's folder in the cache (None: its content hash).
 
     Raises QuorumError when no task can be learned from, or when the model or the cache cannot be used.
@@ -84,26 +99,69 @@ def tune(
             report(progress)
         return TunedPolicy(folder=folder, cached=True)
     check_writable(folder.parent)
-    transformers_logging.disable_progress_bar()
     with working(folder) as place:
-        base = base_folder(config, tasks, place)
-        corpus = corpus_of(config, tasks, base)
-        policy = policy_for(config, base)
-        measure = partial(evaluate, policy.language_model, base) if evaluate and config.sft.evaluate else None
-        history = train(
-            config, policy, corpus.examples, base=base, place=place, report=report, evaluate=measure, memory=memory
-        )
+        written = make_policy(config, prepare_inputs(config, tasks, place), report, evaluate, memory=memory)
         with publishing(folder) as scratch:
-            if keeps_base(history):
-                copy_model(scratch, base)
-            else:
-                model = policy.language_model
-                weights = {name: tensor.cpu() for name, tensor in gathered_weights(model, sharded=False)}
-                save_policy(scratch, model, weights, base, torch.bfloat16 if config.bfloat16_base else torch.float32)
-            write_carried(scratch, carried_by_training(config.for_sft()))
-            keep_left_out(scratch, corpus.dropped)
-            keep_history(scratch, history)
+            written.rename(scratch)
     return TunedPolicy(folder=folder, cached=False)
+
+
+def prepare_inputs(config: TrainConfig, tasks: TaskSet, place: Path) -> StageInputs:
+    """The only part of the stage that opens databases. Raises QuorumError."""
+    transformers_logging.disable_progress_bar()
+    base = base_folder(config, tasks, place).resolve()
+    return StageInputs(base=base, place=place, corpus=corpus_of(config, tasks, Path(fetch_folder(str(base)))))
+
+
+def make_policy(
+    config: TrainConfig,
+    inputs: StageInputs,
+    report: Report,
+    evaluate: Evaluate | None = None,
+    *,
+    memory: MemoryChannel = NO_RUN,
+    rendezvous: Rendezvous | None = None,
+) -> Path:
+    """Trains on any machine, and returns the policy's folder beside the checkpoints. Raises QuorumError.
+
+    With a `rendezvous` this process is one of several ranks. Each gets all reports and evaluations, and only rank 0
+    writes the folder.
+    """
+    transformers_logging.disable_progress_bar()
+    base = Path(fetch_folder(str(inputs.base)))
+    shards = None if rendezvous is None else Shards(specify_rank(config, base, pass_limit=memory.limit), rendezvous)
+    policy = shards.policy if shards else policy_for(config, base)
+    model = policy.language_model
+    history = train(
+        config,
+        policy,
+        inputs.corpus.examples,
+        base=base,
+        place=inputs.place,
+        report=report,
+        evaluate=partial(evaluate, model, inputs.base) if evaluate and config.sft.evaluate else None,
+        memory=memory,
+        shards=shards,
+    )
+    weights = None if keeps_base(history) else _gather_policy(model, shards)
+    written = name_incoming(inputs.place)
+    if shards and shards.rank != 0:
+        return written
+    with writing_for_driver(str(inputs.place)) as place, publishing(place / written.name) as scratch:
+        if weights is None:
+            copy_model(scratch, base)
+        else:
+            save_policy(scratch, model, weights, base, torch.bfloat16 if config.bfloat16_base else torch.float32)
+        write_carried(scratch, carried_by_training(config.for_sft()))
+        keep_left_out(scratch, inputs.corpus.dropped)
+        keep_history(scratch, history)
+    return written
+
+
+def _gather_policy(model: PreTrainedModel, shards: Shards | None) -> dict[str, torch.Tensor]:
+    if shards is not None:
+        return shards.gather_policy()
+    return {name: tensor.cpu() for name, tensor in gathered_weights(model, sharded=False)}
 
 
 def train(
@@ -116,6 +174,7 @@ def train(
     report: Report,
     evaluate: Callable[[int], Evaluated] | None = None,
     memory: MemoryChannel = NO_RUN,
+    shards: Shards | None = None,
 ) -> list[dict[str, Any]]:
     """Trains `policy` in place, with the order and the threads of `config`. Returns the trainer's history.
 
@@ -132,9 +191,10 @@ def train(
     on_cpu, adapts = config.cluster.accelerator == "cpu", config.learner.lora.rank > 0
     if on_cpu:
         torch.set_num_threads(config.sft.threads)
-    if config.learner.dtype == "bfloat16" and not adapts:
+    narrows = config.learner.dtype == "bfloat16" and not adapts and shards is None  # a rank has done so
+    if narrows:
         narrow_frozen(policy, exact=on_cpu)
-    if on_cpu and config.learner.dtype == "float32":
+    if on_cpu and config.learner.dtype == "float32" and (shards is None or config.learner.zero_stage < 3):
         policy.screen_logits()
     try:
         return fine_tune(
@@ -150,9 +210,10 @@ def train(
             report=report,
             evaluate=evaluate,
             memory=memory,
+            shards=shards,
         )
     finally:
-        if on_cpu and not adapts:
+        if on_cpu and narrows:
             widen(policy)
         torch.set_num_threads(threads)
 

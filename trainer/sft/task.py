@@ -1,63 +1,59 @@
-"""Runs the SFT stage in an actor, watches it, and measures its policy now and then. The actor and the engines may go on
-into GRPO (trainer/workers/kept_processes.py).
+"""Runs the SFT stage in actors, watches it, and measures its policy now and then. A single actor and the engines may go
+on into GRPO (trainer/workers/kept_processes.py).
 
-The driver asks the process for one message after the other. For an evaluation, the process publishes its weights as the
-learner does, and waits for the accuracy:
+The driver asks the ranks for one message after the other. For an evaluation, they publish their weights as the learner
+does, and wait for the accuracy:
 
-    driver                  process                       engines
-      next()        ->      trains ... SftProgress
-      next()        ->      trains ... Due(step 50)
+    driver                  ranks                         engines
+      next()        ->      train ... SftProgress
+      next()        ->      train ... Due(step 50)
       publish(50)   ->      weights                  ->   load them
       held-out prompts                               ->   greedy answers, which are scored
-      next(answers) ->      trains on, or ends
+      next(answers) ->      train on, or end
 """
 
 import asyncio
 import logging
-import re
-from collections.abc import Awaitable, Callable, Iterator, Sequence
-from contextlib import AsyncExitStack, contextmanager
+from collections.abc import Awaitable, Callable, Sequence
+from contextlib import AsyncExitStack
 from functools import partial
 from pathlib import Path
-from typing import Any
-
-import ray
+from typing import Any, TypeVar
 
 from conf.errors import QuorumError
 from conf.schema.root import TrainConfig
 from records.heldout import Evaluated
 from rewards.ray_calls import CallErrors, answer
 from rollout.episodes import Episodes
-from rollout.placement import place_rank
-from rollout.processor import training_environment
 from rollout.prompt.dialog import DialogRenderer
 from rollout.prompt.tokenizer import open_tokenizer
 from rollout.tasks import TaskSet
 from rollout.tasks.check import check_prompts
 from rollout.tasks.records import evenly_spaced
 from rollout.weights.handle import Incarnation
-from rollout.weights.transport import nccl_environment
 from trainer.batch.pass_limit import PassTrial
 from trainer.evaluation.evaluate import GreedyAnswer, evaluate, nothing_scored, record_answers
-from trainer.learner.actor import LearnerActor, import_rank
+from trainer.grpo.learner_guard import run_watched
+from trainer.learner.actor import import_rank
 from trainer.learner.saved_limit import SavedLimit
-from trainer.sft.cache import may_hold
-from trainer.sft.process import Due, SftProcess, import_stage
-from trainer.sft.progress import LoweredLimit, SftProgress
-from trainer.workers.hosts import sft_resources
+from trainer.learner.spec import LearnerStalled
+from trainer.sft.cache import check_writable, history_of, may_hold, publishing, working
+from trainer.sft.process import Due, import_stage
+from trainer.sft.progress import LoweredLimit, SftProgress, replay_history
+from trainer.sft.ranks import SftLost as SftLost
+from trainer.sft.ranks import SftRanks
 from trainer.workers.kept_processes import find_kept
 from trainer.workers.services import Measured, open_measured
 
 logger = logging.getLogger(__name__)
 
-
-class SftLost(QuorumError):
-    """The SFT stage's process ended, or reported nothing for sft.stall_timeout_s."""
-
-
-_OUT_OF_MEMORY = re.compile(r"out of memory|low on memory|OOM|SIGKILL")
-"""Ray's words for a process that was ended by its memory monitor or by the kernel."""
+T = TypeVar("T")
+Record = Callable[[SftProgress | PassTrial], None]
 _ERRORS = CallErrors(own=QuorumError, failed=SftLost, not_started=SftLost, lost=SftLost)
+
+
+class SftStalled(SftLost, LearnerStalled):
+    """The stage reported nothing for sft.stall_timeout_s."""
 
 
 def show(progress: SftProgress | PassTrial) -> None:
@@ -76,107 +72,76 @@ def show(progress: SftProgress | PassTrial) -> None:
 
 def prepare_stage(config: TrainConfig, *, searches: bool) -> None:
     """Lets the stage's process import its libraries while the driver works, where a run keeps its processes."""
-    if (kept := find_kept()) is not None:
+    if config.sft_ranks == 1 and (kept := find_kept()) is not None:
         # A stage that is found in the cache needs no TRL, but a search leaves time for it.
         kept.prepare_trainer(import_stage if searches or not may_hold(Path(config.sft.cache)) else import_rank)
 
 
 async def fine_tuned(
-    config: TrainConfig,
-    tasks: TaskSet,
-    record: Callable[[SftProgress | PassTrial], None] = show,
-    *,
-    name: str,
-    whole: bool = False,
+    config: TrainConfig, tasks: TaskSet, record: Record = show, *, name: str, whole: bool = False
 ) -> Path:
     """The fine-tuned policy's folder, made now or found in the cache. `record` receives the progress of the stage.
 
     `name`: the stage's folder in the cache. `whole`: also report the progress if the policy is in the cache. Raises the
-    QuorumError of the stage, and SftLost.
+    QuorumError of the stage, and SftLost. Another call then goes on from the last checkpoint.
     """
-    # Looked up here: a resumed run need not wait until another process has imported what SFT needs.
-    folder = Path(config.sft.cache) / name
-    if folder.is_dir() and not whole:
+    folder = Path(config.sft.cache).resolve() / name
+    if folder.is_dir():
+        for progress in replay_history(history_of(folder)) if whole else ():
+            record(progress)
         return folder.resolve()
-    if (kept := find_kept()) is not None:
-        await kept.check_trainer()
-    try:
-        with _open_process(config) as process:
-            return await _run_stage(process, config, tasks, record, name)
-    except SftLost as error:
-        if _OUT_OF_MEMORY.search(str(error)) is None:
-            raise
-        tokens = config.learner.micro_batch_tokens
-        raise SftLost(
-            f"the SFT stage ran out of memory: lower learner.micro_batch_tokens={tokens}; the same command goes on from"
-            " its last checkpoint"
-        ) from error
+    check_writable(folder.parent)
+    with working(folder) as place:
+        ranks, written = SftRanks(config), None
+        try:
+            await _within(config.sft.stall_timeout_s, ranks.start())
+            _tell_ranks(config, len(ranks))
+            written = await run_watched(_run_stage(ranks, config, tasks, record, place), ranks.watch("training"))
+        finally:
+            ranks.close(finished=written is not None)
+        with publishing(folder) as scratch:
+            written.rename(scratch)
+    return folder
 
 
-_WHO = "the SFT stage"
+def _tell_ranks(config: TrainConfig, ranks: int) -> None:
+    if ranks < config.sft_ranks:
+        threads = f"sft.threads={config.sft.threads}"
+        logger.info(f"SFT uses {ranks} of {config.sft_ranks} ranks, because the ranks of a machine share {threads}")
+    if ranks > 1:
+        logger.info(f"SFT trains on {ranks} ranks, in ZeRO stage {config.learner.zero_stage}")
 
 
-@contextmanager
-def _open_process(config: TrainConfig) -> Iterator[Any]:
-    """A `LearnerActor`. A kept one is dismissed after the block, or ends with a run that the block's error ends."""
-    kept = find_kept()
-    if kept is not None and (process := kept.start_trainer()) is not None:
-        yield process
-        process.dismiss.options(num_returns=0).remote()
-        return
-    options = _options(config) | place_rank(0)
-    process = ray.remote(LearnerActor).options(**options).remote()
-    try:
-        yield process
-    finally:
-        ray.kill(process, no_restart=True)
-
-
-async def _run_stage(
-    process: Any, config: TrainConfig, tasks: TaskSet, record: Callable[[SftProgress | PassTrial], None], name: str
-) -> Path:
+async def _run_stage(ranks: SftRanks, config: TrainConfig, tasks: TaskSet, record: Record, place: Path) -> Path:
     limit = SavedLimit(config, "SFT")
-    hosted = process.host.remote(SftProcess, config, tasks, name, limit.read())
+    await _within(config.sft.stall_timeout_s, ranks.train(tasks, place, limit.read()))
 
     async def ask(accuracy: Evaluated | None) -> Any:
-        await hosted
-        message = await process.ask_guest.remote(SftProcess.next, accuracy)
+        message = await ranks.next(accuracy)
         while isinstance(message, LoweredLimit | PassTrial):
             if isinstance(message, LoweredLimit):
                 limit.lower(message.tokens)
             else:
                 record(message)
-            message = await process.ask_guest.remote(SftProcess.next, None)
+            message = await ranks.next(None)
         return message
 
-    def publish(version: int, engines: Sequence[Incarnation]) -> Awaitable[Any]:
-        return answer(process.ask_guest.remote(SftProcess.publish, version, engines), _ERRORS, who=_WHO)
-
     async with AsyncExitStack() as opened:
-        measure = partial(_Accuracy(config, tasks, opened).of, publish=publish)
+        measure = partial(_Accuracy(config, tasks, opened).of, publish=ranks.publish)
         policy = await watched(ask, record, measure, limit_s=config.sft.stall_timeout_s)
         if (kept := find_kept()) is not None:
             kept.hold_engines()
         return policy
 
 
-def _options(config: TrainConfig) -> dict[str, Any]:
-    cluster = config.cluster
-    local, adapters = cluster.address is None, config.learner.lora.rank > 0
-    variables = {
-        **(training_environment(local=local, adapters=adapters) if cluster.accelerator == "cpu" else {}),
-        **nccl_environment(cluster),
-        "OMP_NUM_THREADS": str(config.sft.threads),
-        "TOKENIZERS_PARALLELISM": "false",
-    }
-    needs = sft_resources(config)
-    # Ray would begin a lost process again, silently and from its start.
-    return {
-        "num_cpus": needs["CPU"],
-        "num_gpus": needs["GPU"],
-        "runtime_env": {"env_vars": variables},
-        "max_restarts": 0,
-    }
+async def _within(limit_s: float, call: Awaitable[T]) -> T:
+    try:
+        return await asyncio.wait_for(answer(call, _ERRORS, who="the SFT stage", doing="training"), limit_s)
+    except TimeoutError:
+        raise SftStalled(
+            f"the SFT stage reported nothing for sft.stall_timeout_s={limit_s:g}: it hangs, is slower than "
+            "that, or the cluster lacks a CPU or GPU for it"
+        ) from None
 
 
 async def watched(
@@ -191,13 +156,7 @@ async def watched(
     """
     accuracy: Evaluated | None = None
     while True:
-        try:
-            message = await asyncio.wait_for(answer(ask(accuracy), _ERRORS, who=_WHO, doing="training"), limit_s)
-        except TimeoutError:
-            raise SftLost(
-                f"the SFT stage reported nothing for sft.stall_timeout_s={limit_s:g}: it hangs, is slower than "
-                "that, or the cluster lacks a CPU or GPU for it"
-            ) from None
+        message = await _within(limit_s, ask(accuracy))
         if isinstance(message, Path):
             return message
         accuracy = None

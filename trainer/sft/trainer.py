@@ -1,5 +1,5 @@
-"""TRL's SFTTrainer on packed batches. Its loop, optimizer, schedule, checkpoints, choice of the best checkpoint and
-patience are used.
+"""TRL's SFTTrainer on packed batches. Its loop, optimizer, schedule, form of checkpoints, choice of the best checkpoint
+and patience are used.
 
 Three things differ. A step's questions are packed into forward passes with a limited number of tokens. Logits over the
 vocabulary exist only for a chunk of tokens at a time. The accuracy of greedy answers is measured by whoever started the
@@ -8,22 +8,36 @@ stage. Imports torch and TRL.
 
 import time
 from collections.abc import Callable, Sequence
+from contextlib import nullcontext
 from dataclasses import asdict
 from pathlib import Path
+from tempfile import TemporaryDirectory
 from typing import Any
 
+import torch
 from datasets import Dataset
 from safetensors.torch import save_file
-from transformers import EarlyStoppingCallback, PreTrainedTokenizerBase, PrinterCallback, TrainerCallback
+from transformers import PreTrainedTokenizerBase, PrinterCallback
 from trl import SFTConfig, SFTTrainer
 
 from conf.schema.learner import LearnerConfig
 from conf.schema.stages import SftConfig as Settings
 from records.heldout import Evaluated
+from rewards.ray_files import fetch_folder
 from trainer.learner.policy import Policy
+from trainer.sft.callbacks import Patience, Reporting, SaveByTime, TimeLimit, Trial
+from trainer.sft.checkpoints import (
+    OPTIMIZER,
+    SCHEDULER,
+    STATE,
+    WEIGHTS,
+    fetch_last_checkpoint,
+    name_checkpoint,
+    writing_checkpoint,
+)
 from trainer.sft.corpus import Example
 from trainer.sft.offload import HostAdamW
-from trainer.sft.passes import SftPasses
+from trainer.sft.passes import RankPasses, SftPasses
 from trainer.sft.progress import (
     ACCURACY,
     ANSWERS,
@@ -36,19 +50,12 @@ from trainer.sft.progress import (
     report_interval,
 )
 from trainer.sft.repeats import keep_lower_outputs
+from trainer.sft.shards import MAX_GRAD_NORM, ShardedAdamW, Shards
 
-_STATE = "trainer_state.json"
-_WEIGHTS = "model.safetensors"
 REPORT_EVERY_S = 180.0
 """Reports by steps alone are too rare where sft.minutes end a stage after a small part of its steps."""
-SAVE_EVERY_S = 120.0
-"""Longest time without a checkpoint, seconds, if saving is quick."""
-SAVE_SHARE = 0.05
-"""Largest share of the time that these checkpoints take."""
 WARMUP_STEPS, TIMED_WARMUP_STEPS = 50, 10
 """Most steps until the highest learning rate. On a CPU, sft.minutes may end a stage after less than a hundred."""
-COOLING_SHARE = 0.4
-"""The last part of sft.minutes, in which the learning rate falls."""
 
 Report = Callable[[SftProgress], None]
 Evaluate = Callable[[int], Evaluated]
@@ -59,21 +66,32 @@ class PackedTrainer(SFTTrainer):
     """Trains `policy`, whose language model is the trainer's model."""
 
     def __init__(
-        self, *, policy: Policy, passes: SftPasses, evaluate: Evaluate | None, offload: bool = False, **keywords: Any
+        self,
+        *,
+        policy: Policy,
+        passes: SftPasses | RankPasses,
+        evaluate: Evaluate | None,
+        place: Path,
+        offload: bool = False,
+        **keywords: Any,
     ) -> None:
-        """`offload`: keep the optimizer in host memory."""
+        """`place`: the driver's folder of the checkpoints. `offload`: keep the optimizer in host memory."""
         super().__init__(model=policy.language_model, **keywords)
         if offload:
             self.optimizer_cls_and_kwargs = HostAdamW, self.get_optimizer_cls_and_kwargs(self.args)[1]
-        self._passes, self._evaluate_policy = passes, evaluate
+        self.passes, self._evaluate_policy, self._place = passes, evaluate, place
         self.control: Any
         self._tokens = 0
-        self._began = self._reported = time.monotonic()
+        self._began = self._reported = self.read_clock()
+
+    def read_clock(self) -> float:
+        """Seconds since any fixed time."""
+        return time.monotonic()
 
     def training_step(self, model: Any, inputs: dict[str, list[Example]], num_items_in_batch: Any = None) -> Any:
         """Computes the gradient of a step, and returns its loss."""
         model.train()
-        loss, tokens = self._passes.accumulate(inputs["examples"])
+        loss, tokens = self.passes.accumulate(inputs["examples"])
         self._tokens += tokens
         return loss
 
@@ -92,18 +110,18 @@ class PackedTrainer(SFTTrainer):
         if "loss" in logs:
             logs["tokens"], self._tokens = self._tokens, 0
             if self.report_due:
-                logs[BY_TIME], self._reported = True, time.monotonic()
+                logs[BY_TIME], self._reported = True, self.read_clock()
         logs["seconds"] = self.seconds
         super().log(logs, start_time)
 
     @property
     def report_due(self) -> bool:
-        return time.monotonic() - self._reported >= REPORT_EVERY_S
+        return self.read_clock() - self._reported >= REPORT_EVERY_S
 
     @property
     def seconds(self) -> float:
         """Time since the stage began, over all its parts."""
-        return time.monotonic() - self._began
+        return self.read_clock() - self._began
 
     def _get_learning_rate(self) -> float:
         """The optimizer's, which the time limit may have lowered below the scheduler's."""
@@ -111,8 +129,10 @@ class PackedTrainer(SFTTrainer):
         return float(self.optimizer.param_groups[0]["lr"])
 
     def go_on(self) -> None:
-        """Adds the seconds of the earlier parts that this one continues."""
-        self._began = time.monotonic() - max((entry.get("seconds", 0.0) for entry in self.state.log_history), default=0)
+        """Takes over the seconds and the best checkpoint of the earlier parts that this one continues."""
+        earlier_s = max((entry.get("seconds", 0.0) for entry in self.state.log_history), default=0)
+        self._began = self.read_clock() - earlier_s
+        self._name_best_checkpoint()  # transformers forgets one that is not on this machine
 
     def create_model_card(self, *arguments: Any, **keywords: Any) -> None:
         """Does nothing: these checkpoints are only for this stage."""
@@ -120,92 +140,69 @@ class PackedTrainer(SFTTrainer):
     def _send_telemetry(self) -> None:
         """Does nothing: TRL would tell huggingface.co of every training."""
 
-    def _save(self, output_dir: str | None = None, state_dict: Any = None) -> None:
-        """Saves the trained weights with the model's own names, so that transformers can load them."""
-        assert output_dir is not None
-        Path(output_dir).mkdir(parents=True, exist_ok=True)
+    def _name_best_checkpoint(self) -> None:
+        if self.state.best_global_step:
+            self.state.best_model_checkpoint = str(name_checkpoint(self._place, self.state.best_global_step))
+
+    def _save_checkpoint(self, model: Any, trial: Any) -> None:
+        self._name_best_checkpoint()
+        # The model's own names, so that transformers can load the weights.
         trained = {name: p.detach() for name, p in self.model.named_parameters() if p.requires_grad}
-        save_file(trained, Path(output_dir) / _WEIGHTS)
+        self._write_checkpoint(trained, self.optimizer.state_dict())
+
+    def _write_checkpoint(self, weights: dict[str, torch.Tensor], optimizer: dict[str, Any]) -> None:
+        with writing_checkpoint(self._place, self.state.global_step, best_step=self.state.best_global_step) as folder:
+            save_file(weights, folder / WEIGHTS)
+            torch.save(optimizer, folder / OPTIMIZER)
+            torch.save(self.lr_scheduler.state_dict(), folder / SCHEDULER)
+            self._save_rng_state(str(folder))
+            self.state.save_to_json(str(folder / STATE))
+
+    def _load_best_model(self) -> None:
+        self._load_from_checkpoint(fetch_folder(self.state.best_model_checkpoint))
 
 
-class _Reporting(TrainerCallback):
-    def __init__(self, report: Report) -> None:
-        self._report = report
-        self.trainer: PackedTrainer | None = None
-
-    def on_train_begin(self, args: Any, state: Any, control: Any, **keywords: Any) -> None:
-        """Reports the progress of earlier parts again."""
-        assert self.trainer is not None
-        self.trainer.go_on()
-        for entry in state.log_history:
-            self._tell(entry, state.max_steps)
-
-    def on_step_end(self, args: Any, state: Any, control: Any, **keywords: Any) -> None:
-        assert self.trainer is not None
-        # A stage whose reports end before its last step counts as one that the clock has ended.
-        control.should_log |= self.trainer.report_due or state.global_step == state.max_steps
-
-    def on_log(self, args: Any, state: Any, control: Any, **keywords: Any) -> None:
-        self._tell(state.log_history[-1], state.max_steps)
-
-    def _tell(self, entry: dict[str, Any], steps: int) -> None:
-        progress = SftProgress.of(entry, steps)
-        if progress is not None:
-            self._report(progress)
-
-
-class _Trial(TrainerCallback):
-    """Tries the largest steps, once the model is on its device and the optimizer exists."""
-
-    def __init__(self, passes: SftPasses, steps: Sequence[Sequence[Example]]) -> None:
-        self._passes, self._steps = passes, steps
-
-    def on_train_begin(self, args: Any, state: Any, control: Any, **keywords: Any) -> None:
-        keywords["model"].train()  # or activations are kept despite gradient checkpointing
-        self._passes.try_largest(self._steps, keywords["optimizer"])
-
-
-class _TimeLimit(TrainerCallback):
-    """Makes the step in which sft.minutes end the last one. It is evaluated and saved like any last step. Before,
-    the learning rate falls to 0 with the time, since the schedule by steps does not reach its end.
+class RankTrainer(PackedTrainer):
+    """One of several ranks. Each runs the whole loop as if it were alone, and `shards` joins their gradients, their
+    optimizers and their clocks. So the steps, the schedule and the checkpoints are those of a single process.
     """
 
-    def __init__(self, config: Settings, trainer: PackedTrainer) -> None:
-        self._config, self._trainer = config, trainer
+    def __init__(self, *, shards: Shards, **keywords: Any) -> None:
+        self._shards = shards
+        super().__init__(**keywords)
+        settings = self.get_optimizer_cls_and_kwargs(self.args)[1]
+        self.optimizer_cls_and_kwargs = ShardedAdamW, settings | {"shards": shards}
 
-    def on_step_begin(self, args: Any, state: Any, control: Any, **keywords: Any) -> None:
-        if self._config.minutes is not None:
-            left = max(0.0, 1 - self._trainer.seconds / (60 * self._config.minutes))
-            for group in keywords["optimizer"].param_groups:  # the scheduler sets it anew after each step
-                group["lr"] = min(group["lr"], args.learning_rate * left / COOLING_SHARE)
+    def read_clock(self) -> float:
+        return self._shards.read_clock()
 
-    def on_step_end(self, args: Any, state: Any, control: Any, **keywords: Any) -> None:
-        if self._config.minutes is not None and self._trainer.seconds >= 60 * self._config.minutes:
-            control.should_training_stop = control.should_log = True
-            control.should_evaluate, control.should_save = self._config.evaluate, bool(self._config.every)
+    def _clip_grad_norm(self, model: Any) -> float:
+        """Does nothing: the gradient is summed and clipped in the optimizer's step."""
+        return 0.0
 
+    def log(self, logs: dict[str, Any], start_time: float | None = None) -> None:
+        if "grad_norm" in logs:
+            logs["grad_norm"] = self._shards.grad_norm
+        super().log(logs, start_time)
 
-class _SaveByTime(TrainerCallback):
-    """Adds checkpoints between those of sft.every, so that an interruption costs minutes however slow a step is. They
-    are not evaluated, and change no weight.
-    """
+    def _save_checkpoint(self, model: Any, trial: Any) -> None:
+        self._name_best_checkpoint()
+        weights, moments = self._shards.gather_masters(), self._shards.gather_moments()
+        if self._shards.rank == 0:
+            self._write_checkpoint(weights, self.optimizer.state_dict() | {"state": moments})
+        self._shards.wait_for_all()
 
-    def __init__(self) -> None:
-        self._due = time.monotonic() + SAVE_EVERY_S
-        self._last_work = 0.0
+    def _load_optimizer_and_scheduler(self, checkpoint: str) -> None:
+        """transformers has loaded the weights before they were divided, but perhaps in a narrower format."""
+        folder = Path(checkpoint)
+        saved = torch.load(folder / OPTIMIZER, map_location="cpu", weights_only=True, mmap=True)
+        self._shards.load_masters(folder / WEIGHTS)
+        self._shards.load_moments(saved["state"])
+        self.optimizer.load_state_dict(saved | {"state": {}})
+        self.lr_scheduler.load_state_dict(torch.load(folder / SCHEDULER, weights_only=True))
 
-    def on_step_end(self, args: Any, state: Any, control: Any, **keywords: Any) -> None:
-        self._last_work = time.monotonic()
-        if self._last_work >= self._due:
-            # With a report, because the history is all that a checkpoint knows of seconds and tokens.
-            control.should_save = control.should_log = True
-
-    def on_evaluate(self, args: Any, state: Any, control: Any, **keywords: Any) -> None:
-        self._last_work = time.monotonic()
-
-    def on_save(self, args: Any, state: Any, control: Any, **keywords: Any) -> None:
-        now = time.monotonic()
-        self._due = now + max(SAVE_EVERY_S, (now - self._last_work) / SAVE_SHARE)
+    def _load_best_model(self) -> None:
+        self._shards.load_weights(Path(fetch_folder(self.state.best_model_checkpoint)) / WEIGHTS)
 
 
 def fine_tune(
@@ -222,60 +219,64 @@ def fine_tune(
     report: Report,
     evaluate: Evaluate | None = None,
     memory: MemoryChannel = NO_RUN,
+    shards: Shards | None = None,
 ) -> list[dict[str, Any]]:
     """Trains `policy` in place. Each of `steps` has the places of its examples in `examples`. Returns the trainer's
     history.
 
     `place` is the folder of the stage's checkpoints, and training continues from the last one. With `evaluate`, the
-    result is the policy of the best evaluation after step 0.
+    result is the policy of the best evaluation after step 0. With `shards`, every rank calls this with the same steps.
     """
-    last = last_checkpoint(place)
-    reporting = _Reporting(report)
-    passes = SftPasses(policy, learner, config.packing, "cuda" if gpu else "cpu", memory)
+    last = fetch_last_checkpoint(place)
 
     def collate(rows: list[dict[str, int]]) -> dict[str, list[Example]]:
         return {"examples": [examples[place] for row in rows for place in steps[row["step"]]]}
 
     order = Dataset.from_dict({"step": list(range(len(steps)))})
-    trainer = PackedTrainer(
-        policy=policy,
-        passes=passes,
-        evaluate=evaluate,
-        offload=learner.offloads,
-        args=_arguments(config, learner, steps=len(steps), seed=seed, gpu=gpu, place=place, fresh=last is None),
-        train_dataset=order,
-        # transformers asks for one; PackedTrainer.evaluate does not read it.
-        eval_dataset=order if evaluate else None,
-        data_collator=collate,
-        processing_class=tokenizer,
-        callbacks=[reporting, *([EarlyStoppingCallback(config.patience)] if evaluate and config.patience else [])],
-    )
-    reporting.trainer = trainer
-    trainer.add_callback(_TimeLimit(config, trainer))
+    # transformers makes its output folder, which only the driver's machine may have, and nothing is written there.
+    with TemporaryDirectory(prefix="quorum-sft-") as unused, shards.hide_ranks() if shards else nullcontext():
+        common = {
+            "policy": policy,
+            "evaluate": evaluate,
+            "place": place,
+            "args": _arguments(config, learner, steps=len(steps), seed=seed, gpu=gpu, output=unused, fresh=not last),
+            "train_dataset": order,
+            # transformers asks for one; PackedTrainer.evaluate does not read it.
+            "eval_dataset": order if evaluate else None,
+            "data_collator": collate,
+            "processing_class": tokenizer,
+        }
+        if shards is None:
+            passes = SftPasses(policy, learner, config.packing, "cuda" if gpu else "cpu", memory)
+            trainer = PackedTrainer(passes=passes, offload=learner.offloads, **common)
+        else:
+            trainer = RankTrainer(passes=RankPasses(shards, memory), shards=shards, **common)
+    _add_callbacks(trainer, config, report)
     if memory.tries_largest:
-        trainer.add_callback(_Trial(passes, [[examples[place] for place in step] for step in steps]))
-    if config.every:
-        trainer.add_callback(_SaveByTime())
-    # Reports go to `report` alone, not to standard output as well.
-    trainer.remove_callback(PrinterCallback)
+        trainer.add_callback(Trial(trainer, [[examples[place] for place in step] for step in steps]))
     with keep_lower_outputs(policy, examples, steps):
-        trainer.train(resume_from_checkpoint=None if last is None else str(last))
+        trainer.train(resume_from_checkpoint=last)
     history: list[dict[str, Any]] = trainer.state.log_history
     return history
 
 
-def last_checkpoint(place: Path) -> Path | None:
-    """The newest complete one. Its state file is written last."""
-    whole = [file.parent for file in place.glob(f"checkpoint-*/{_STATE}")]
-    return max(whole, key=lambda folder: int(folder.name.rpartition("-")[2]), default=None)
+def _add_callbacks(trainer: PackedTrainer, config: Settings, report: Report) -> None:
+    trainer.add_callback(Reporting(report, trainer))
+    if config.evaluate and config.patience:
+        trainer.add_callback(Patience(config.patience))
+    trainer.add_callback(TimeLimit(config, trainer))
+    if config.every:
+        trainer.add_callback(SaveByTime(trainer.read_clock))
+    # Reports go to `report` alone, not to standard output as well.
+    trainer.remove_callback(PrinterCallback)
 
 
 def _arguments(
-    config: Settings, learner: LearnerConfig, *, steps: int, seed: int, gpu: bool, place: Path, fresh: bool
+    config: Settings, learner: LearnerConfig, *, steps: int, seed: int, gpu: bool, output: str, fresh: bool
 ) -> SFTConfig:
     saved: dict[str, Any] = {"save_strategy": "no"}
     if config.every:
-        saved = {"save_strategy": "steps", "save_steps": config.every, "save_total_limit": 1}
+        saved = {"save_strategy": "steps", "save_steps": config.every}
     if config.evaluate:
         saved |= {
             "eval_strategy": "steps",
@@ -286,13 +287,13 @@ def _arguments(
             "greater_is_better": True,
         }
     return SFTConfig(
-        output_dir=str(place),
+        output_dir=output,
         max_steps=steps,
         per_device_train_batch_size=1,
         learning_rate=config.learning_rate,
         lr_scheduler_type="cosine",
         warmup_steps=min(WARMUP_STEPS if config.minutes is None else TIMED_WARMUP_STEPS, steps // 10),
-        max_grad_norm=1.0,
+        max_grad_norm=MAX_GRAD_NORM,
         weight_decay=0.01,
         optim="adamw_torch_fused",
         adam_beta2=0.98,

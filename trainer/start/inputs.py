@@ -184,7 +184,7 @@ def check_inputs(config: TrainConfig, inputs: Inputs, console: RunConsole, *, sf
         _check_folder(config, inputs.policy)
     if not sft_alone:
         warn_of_stuck_weights(config, inputs.policy, is_resumed=inputs.is_resumed)
-    check_plan(config, inputs.policy, None if sft_alone else inputs.tasks)
+    check_plan(config, inputs.policy, None if sft_alone else inputs.tasks, sft_alone=sft_alone)
     if config.cluster.address is None and config.cluster.accelerator == "cpu":
         check_engines("cpu", config.rollout.engine.dtype)
         check_memory(inputs.policy, config.rollout.engine)

@@ -11,18 +11,16 @@ from rollout.cluster import local_ray
 from rollout.tasks import TaskSet
 from trainer.pacing.pace import evaluates_natively
 from trainer.prepared.searchable import can_search
-from trainer.sft.cache import may_hold
 from trainer.sft.task import prepare_stage
 from trainer.start.session import Session
 from trainer.start.settings import Settled
-from trainer.workers.hosts import check_room_for_sft
 from trainer.workers.kept_processes import can_keep, keep_processes
 from trainer.workers.services import launch_services, start_ahead
 
 
 class Launcher:
     """No method waits for a process of the run, and none starts one twice. Those that may start Ray raise
-    RayUnavailable, and QuorumError if no machine can run the SFT stage.
+    RayUnavailable.
     """
 
     def __init__(self, session: Session) -> None:
@@ -70,9 +68,6 @@ class Launcher:
         with session.clock.stage("start"):
             session.opened.enter_context(local_ray(config.cluster, metrics=config.logging.prometheus))
             session.resources.join(config, tasks, session.folder.path, session.opened)
-        has_work = config.sft.enabled and (tasks.sft or can_search(config, tasks))
-        if has_work and self._is_new and not may_hold(Path(config.sft.cache)):
-            check_room_for_sft(config, session.resources.nodes)
         if self._is_new:
             session.opened.enter_context(keep_processes(config))
 

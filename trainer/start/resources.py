@@ -2,13 +2,13 @@
 
 The driver checks the data, searches queries and renders prompts with no resources. It then waits for its turn at the
 SFT stage, and only after that for resources, so no job that holds resources ever waits for a turn. The SFT stage runs
-in the resources of GRPO, unless there is no GRPO or the stage is bound to the machines that see the databases.
+in the resources of GRPO, if that follows.
 """
 
 import asyncio
 import os
 import time
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from contextlib import ExitStack, contextmanager
 from dataclasses import replace
 from functools import partial
@@ -25,7 +25,7 @@ from rollout.weights.transport import transfer_backend
 from trainer.learner.actor import rank_options
 from trainer.plan.cluster import warn_of_smaller_devices
 from trainer.sft.turn import take_turn
-from trainer.workers.hosts import check_room_for_sft, placed_near_data, sft_resources
+from trainer.workers.hosts import placed_near_data, sft_resources
 
 
 def demand_for_grpo(config: TrainConfig) -> Demand:
@@ -42,15 +42,14 @@ def demand_for_grpo(config: TrainConfig) -> Demand:
     )
 
 
-def demand_for_sft(config: TrainConfig, nodes: Sequence[Node], *, alone: bool) -> Demand:
+def demand_for_sft(config: TrainConfig, *, alone: bool) -> Demand:
     """The resources in which the SFT stage runs. `alone`: no GRPO follows."""
     grpo = demand_for_grpo(config)
     whole = replace(grpo, missing_s=grpo.missing_s + config.sft.stall_timeout_s)
-    apart = tuple(node.id for node in nodes if node.lacks)
-    if not alone and not apart:
+    if not alone:
         return whole
     engines = whole.engines if config.sft.evaluate else ()
-    return replace(whole, engines=engines, ranks=(sft_resources(config),), ranks_avoid=apart)
+    return replace(whole, engines=engines, ranks=(sft_resources(config),) * config.sft_ranks)
 
 
 class RunResources:
@@ -113,22 +112,12 @@ class RunResources:
             left_to_others = Event()
             turn.callback(left_to_others.set)
             if alone or not stage.is_dir():
-                self._reserve_for_sft(placement, turn.close, alone=alone)
+                asyncio.run(placement.reserve(demand_for_sft(self._config, alone=alone), when_stuck=turn.close))
+                self._meet_new_nodes(placement)
             if stage.is_dir() or not left_to_others.is_set():
                 return maker
             placement.turn.tell("asking")  # first, so that it keeps its place
             placement.release()
-
-    def _reserve_for_sft(self, placement: Placement, when_stuck: Callable[[], None], *, alone: bool) -> None:
-        """Asks again if the stage was given a new machine that turns out not to see the databases."""
-        while True:
-            check_room_for_sft(self._config, self.nodes)
-            demand = demand_for_sft(self._config, self.nodes, alone=alone)
-            asyncio.run(placement.reserve(demand, when_stuck=when_stuck))
-            self._meet_new_nodes(placement)
-            given = placement.list_nodes()[demand.rank_bundle(0)]
-            if not any(node.id == given and node.lacks for node in self.nodes):
-                return
 
     def _meet_new_nodes(self, placement: Placement) -> None:
         """Machines that have joined during a wait were not asked for their files and GPUs yet."""

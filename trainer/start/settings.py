@@ -6,7 +6,7 @@ from functools import partial
 
 from conf.schema.root import TrainConfig
 from trainer.plan.cluster import with_cluster_devices
-from trainer.plan.machine import with_choices, with_planned_cache
+from trainer.plan.machine import with_layout, with_planned_cache
 from trainer.resuming.inherited import with_inherited_sft
 from trainer.start.inputs import Inputs, check_inputs, load_inputs, located, with_fitting_prompt, with_selector
 from trainer.start.learned_database import with_database
@@ -35,7 +35,7 @@ def settle_settings(config: TrainConfig, session: Session, *, before_selector: C
     if session.before is None:
         config, inputs = with_fitting_prompt(config, inputs)
     config = with_cluster_devices(config)
-    config = with_choices(config, inputs.policy, None if session.sft_alone else inputs.tasks)
+    config = with_layout(config, inputs.policy, inputs.tasks, sft_alone=session.sft_alone)
     check_inputs(config, inputs, session.console, sft_alone=session.sft_alone)
     config, inputs = with_database(config, inputs)
     config = with_planned_cache(config, inputs.policy)

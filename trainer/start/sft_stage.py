@@ -26,6 +26,7 @@ from trainer.start.inputs import with_sft
 from trainer.start.launcher import Launcher
 from trainer.start.session import IN_SFT, Session
 from trainer.start.settings import Settled
+from trainer.start.sft_recovery import SftRecovery
 
 logger = logging.getLogger(__name__)
 
@@ -92,6 +93,12 @@ class Tuning:
 
     async def _fine_tune(
         self, config: TrainConfig, tasks: TaskSet, record: Callable[[SftProgress], None], name: str
+    ) -> Path:
+        recovery = SftRecovery(config, self.session.resources, record)
+        return await recovery.train(partial(self._start_stage, config, tasks, name))
+
+    async def _start_stage(
+        self, config: TrainConfig, tasks: TaskSet, name: str, record: Callable[[SftProgress], None]
     ) -> Path:
         self.launcher.before_sft(config, name)
         if self.session.sft_alone:  # its rows are the stage's progress, also that of a stage in the cache

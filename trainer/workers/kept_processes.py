@@ -1,8 +1,8 @@
 """The processes that go on from one stage of a run into the next, so that each imports its libraries once.
 
-The process that trains starts while the driver searches and renders. It runs the SFT stage, and then becomes the
-learner's first rank, which loads the stage's policy from its folder as a new process would. The engines of SFT's
-evaluations go on into GRPO, and sample nothing before the learner has sent them all weights.
+The process that trains starts while the driver searches and renders. It runs an SFT stage of one rank, and then
+becomes the learner's first rank, which loads the stage's policy from its folder as a new process would. The engines of
+SFT's evaluations go on into GRPO, and sample nothing before the learner has sent them all weights.
 
 Only a run on CPUs with a private Ray keeps processes, and only if it has no checkpoint yet. On a GPU, an engine
 measures the free memory before the learner starts; on a cluster, the stages need different machines. A kept process
@@ -101,7 +101,7 @@ class KeptProcesses:
                 await asyncio.wait_for(alive, self._config.learner.start_timeout_s)
             except (LearnerLost, TimeoutError) as error:
                 logger.warning(f"{str(error) or 'the process kept for training hangs'}; a new one starts")
-                self._end_trainer()
+                self.end_trainer()
 
     async def take_trainer(self) -> Any:
         """Gives that process to the caller, who must end it. None if there is none, or if it was lost meanwhile."""
@@ -138,7 +138,7 @@ class KeptProcesses:
         self._waiting = {number: held for number, engine in engines.items() if (held := engine.hand_over())}
 
     def close(self) -> None:
-        self._end_trainer()
+        self.end_trainer()
         for engine in self._waiting.values():
             engine.kill()
 
@@ -147,7 +147,8 @@ class KeptProcesses:
         self._serving[number] = self._waiting.pop(number, new)
         return self._serving[number]
 
-    def _end_trainer(self) -> None:
+    def end_trainer(self) -> None:
+        """Ends the process that trains. The next `start_trainer` starts another."""
         if self._trainer is not None:
             ray.kill(self._trainer)
             self._trainer = None

@@ -24,8 +24,8 @@ from rollout.launch import worker_options
 from rollout.placement import open_placement, place_engine, place_rank
 from trainer.evaluation.evaluate import evaluation_reward
 from trainer.learner.actor import rank_options
-from trainer.sft.task import _options as sft_options
-from trainer.start.resources import demand_for_grpo
+from trainer.sft.ranks import SftRanks, sft_options
+from trainer.start.resources import demand_for_grpo, demand_for_sft
 
 pytestmark = pytest.mark.integration
 CARDS = {"0", "1", "2", "3"}
@@ -98,6 +98,26 @@ def test_two_trainings_and_two_benchmarks_each_see_one_card_of_their_own():
         assert len(first) == 1
         assert others == [first] * len(others)
     assert set.union(*(job[0] for job in seen)) == CARDS
+
+
+@pytest.mark.parametrize(("ranks", "alone"), [("learner.ranks=2", False), ("sft.ranks=2", True)])
+def test_each_sft_rank_has_a_card_of_its_job_to_itself(ranks, alone):
+    config = configure(*REFERENCE, "cluster=split", "sft=smoke", ranks)
+
+    async def start(placement):
+        await placement.reserve(demand_for_sft(config, alone=alone))
+        stage = SftRanks(config)
+        await asyncio.wait_for(stage.start(), 180)
+        return [read_cards(actor) for actor in stage._actors]
+
+    with ExitStack() as jobs:
+        (other,) = start_benchmark(config, 1, jobs)
+        placement = jobs.enter_context(open_placement("training"))
+        first, second = asyncio.run(start(placement))
+        (held,) = placement.list_cards().values()
+    assert (len(first), len(second), len(held)) == (1, 1, 2 if alone else 3)
+    assert first != second
+    assert first | second <= set(held) - other
 
 
 def test_a_benchmark_of_three_half_cards_takes_two_cards():

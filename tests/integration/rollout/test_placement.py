@@ -110,7 +110,7 @@ def test_a_machine_comes_for_a_job_and_after_its_loss_a_job_queues_again(log, ad
         await job.reserve(cpus(2), avoid=[head])
         assert job.list_nodes() == [worker, worker]
         job.release()
-        await other.reserve(Demand(ranks=(CPU,), ranks_avoid=(worker,), missing_s=120))
+        await other.reserve(Demand(ranks=(CPU,), missing_s=120), avoid=[worker])
         assert other.list_nodes() == [head]
         await job.reserve(cpus(2))
         assert worker in job.list_nodes()

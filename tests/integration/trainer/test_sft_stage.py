@@ -154,8 +154,8 @@ def test_a_stage_that_only_makes_the_model_worse_keeps_the_base_model_and_says_s
 
 
 def test_slow_steps_are_saved_by_time_and_the_best_evaluation_outlives_these_checkpoints(tasks, tmp_path, monkeypatch):
-    monkeypatch.setattr("trainer.sft.trainer.SAVE_EVERY_S", 0.0)
-    monkeypatch.setattr("trainer.sft.trainer.SAVE_SHARE", float("inf"))
+    monkeypatch.setattr("trainer.sft.callbacks.SAVE_EVERY_S", 0.0)
+    monkeypatch.setattr("trainer.sft.callbacks.SAVE_SHARE", float("inf"))
     accuracies, held = {0: 0.1, 4: 0.7, 8: 0.2}, {}
 
     def measure(model, base, step):

@@ -11,7 +11,7 @@ from rewards.ray_calls import cannot_start, reason
 from rewards.replica import ActorCannotStart, ActorGone, Memory, Replica, RewardServerLost
 from rollout.errors import WorkerDied, WorkerNotStarted
 from rollout.worker import RayWorkerPort
-from trainer.learner.group import _one
+from trainer.learner.group import LearnerGroup
 from trainer.learner.spec import LearnerLost, LearnerNotStarted
 
 TRACE = """\x1b[36mray::A.__init__()\x1b[39m (pid=1, ip=192.0.2.2, actor_id=8e, repr=<A object at 0x7f>)
@@ -62,6 +62,7 @@ async def raises(error: RayError) -> None:
 
 
 def test_a_rank_that_cannot_start_is_not_lost():
+    _one = LearnerGroup(None, None)._answer
     with pytest.raises(LearnerNotStarted, match="learner rank 1 cannot start: ImportError: nowhere"):
         asyncio.run(_one(1, "starting", raises(in_constructor("ImportError: nowhere"))))
     with pytest.raises(LearnerNotStarted, match="ConnectionError: refused"):

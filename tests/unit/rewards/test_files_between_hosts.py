@@ -7,14 +7,10 @@ from pathlib import Path
 
 import pytest
 
-from conf.errors import QuorumError
-from conf.load import load
-from conf.schema.root import TrainConfig
 from conf.web.address import reserve_port
 from rewards import ray_files, ray_nodes
 from rewards.ray_files import DriverFiles, FilesNotCopied, fetch_folder, is_shared, writing_for_driver
-from rewards.ray_nodes import Node, first_missing
-from trainer.workers.hosts import check_room_for_sft
+from rewards.ray_nodes import first_missing
 
 
 @pytest.fixture
@@ -131,15 +127,3 @@ def test_a_machine_is_silent_only_after_it_has_answered(monkeypatch):
         never.cancel()
 
     asyncio.run(scenario())
-
-
-def test_sft_is_refused_only_if_no_machine_with_its_device_sees_the_files():
-    def node(host, lacks, **resources):
-        return Node(id=host, host=host, resources=resources, lacks=lacks)
-
-    config = load(TrainConfig, "train", ["experiment=quickstart", "cluster=nodes"])
-    head, apart = node("head", None, CPU=4), node("gpu1", "/data/dogs.sqlite", CPU=8, GPU=1)
-    with pytest.raises(QuorumError, match="on gpu1, which does not see /data/dogs.sqlite: share"):
-        check_room_for_sft(config, [head, apart])
-    check_room_for_sft(config, [head, apart, node("gpu2", None, CPU=8, GPU=1)])
-    check_room_for_sft(config, [head])  # an autoscaler may bring one

@@ -14,7 +14,7 @@ from tests.support.models.full_size import count_peak
 from tests.support.models.tiny_qwen2 import tiny_qwen2
 from trainer.learner.frozen import freeze
 from trainer.plan.build import rank_demands, sft_demand
-from trainer.sft.task import SftProcess
+from trainer.sft.process import SftProcess
 
 PARTS = ("experiment=own_data", "learner.frozen_layers=1", "sft.frozen_layers=1")
 
@@ -46,5 +46,5 @@ def test_sft_sends_what_the_plan_counts():
     config, model = configure(*PARTS), tiny_qwen2()
     freeze(model, *config.sft_frozen)
     sender = SimpleNamespace(publish=lambda weights, *_, **__: sum(2 * one.numel() for _, one in weights))
-    sent = SftProcess.publish(SimpleNamespace(_model=model, _sender=sender, _config=config), 1, ())
+    sent = SftProcess.publish(SimpleNamespace(_model=model, _sender=sender, _config=config, _rendezvous=None), 1, ())
     assert sent == dict(sft_demand(config, from_config(model.config.to_dict())).gpu_parts)["weights to send"]

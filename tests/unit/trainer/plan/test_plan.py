@@ -166,11 +166,13 @@ def test_a_rank_that_no_device_holds_is_refused_part_by_part():
         build(settings, shape_of(settings.model), assumed(settings))
 
 
-def test_an_sft_stage_must_fit_one_device_however_the_learner_is_divided():
+def test_an_sft_stage_is_divided_as_the_learner_is_and_on_one_rank_must_fit_a_device():
     divided = ("cluster=split", "learner.ranks=4", "learner.zero_stage=3", "pipeline.prompts_per_step=4")
     settings = config(*divided, "plan.gpu_memory_gib=42")
     assert build(settings, shape_of(settings.model), assumed(settings)).sft is None
     settings = config(*divided, "plan.gpu_memory_gib=42", "sft=smoke")
+    assert build(settings, shape_of(settings.model), assumed(settings)).sft_stage.ranks == 4
+    settings = config(*divided, "plan.gpu_memory_gib=42", "sft=smoke", "sft.ranks=1")
     # 3.09 B parameters: 4 bytes for each weight and gradient, and 8 for Adam's moments.
     with pytest.raises(PlanImpossible, match=r"SFT stage needs .*weights 11\.5 \+ gradients 11\.5 \+ optimizer 23\.0"):
         build(settings, shape_of(settings.model), assumed(settings))

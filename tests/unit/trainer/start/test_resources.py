@@ -13,7 +13,6 @@ from conf.events import Lines, listening
 from conf.load import load
 from conf.schema.root import TrainConfig
 from records.files import read_rows
-from rewards.ray_nodes import Node
 from rollout.errors import PoolExhausted
 from tests.support.runs.scripted_run import Scripted, train  # noqa: F401
 from trainer.grpo.learner_guard import run_watched
@@ -48,13 +47,13 @@ def test_each_process_has_a_bundle_unless_they_share_a_gpu(settings, bundles, fi
     assert demand.missing_s == 600 + 600
 
 
-def test_sft_runs_in_the_resources_of_grpo_where_it_can():
-    job, apart = config(*ON_CPU), Node(id="b", host="b", resources={"CPU": 16}, lacks="/data")
-    assert demand_for_sft(job, [], alone=False) == demand_for_grpo(job)
-    assert demand_for_sft(job, [], alone=True).bundles == [{"CPU": 1}]
-    assert demand_for_sft(job, [], alone=False).missing_s == 600 + 600 + 3600
-    bound = demand_for_sft(config(*ON_CPU, "sft.evaluate=true", "sft.every=10"), [apart], alone=False)
-    assert (bound.bundles, bound.ranks_avoid) == ([{"CPU": 3}, {"CPU": 3}, {"CPU": 1}], ("b",))
+def test_sft_runs_in_the_resources_of_grpo_or_holds_only_its_own():
+    job = config(*ON_CPU)
+    assert demand_for_sft(job, alone=False) == demand_for_grpo(job)
+    assert demand_for_sft(job, alone=True).bundles == [{"CPU": 1}]
+    assert demand_for_sft(job, alone=False).missing_s == 600 + 600 + 3600
+    evaluated = demand_for_sft(config(*ON_CPU, "sft.evaluate=true", "sft.every=10", "sft.ranks=2"), alone=True)
+    assert evaluated.bundles == [{"CPU": 3}, {"CPU": 3}, {"CPU": 1}, {"CPU": 1}]
 
 
 @pytest.mark.parametrize("fails", [False, True])
