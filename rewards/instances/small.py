@@ -215,6 +215,7 @@ def _used(
     """
     texts = [engine.lex(sql) for sql in sqls]
     named = {fold(token.text.strip('[]`"')) for tokens in texts for token in tokens or ()}
+    named |= {fold(part.part_of) for part in engine.schema(source).parts if fold(part.name) in named}
     is_all = None not in texts and named.isdisjoint(views)
     reads = [] if is_all else [engine.columns_read(source, sql) for sql in sqls]
     named |= {table for columns in reads for table, _ in columns or ()}

@@ -116,7 +116,7 @@ def schema_relations(schema: DatabaseSchema) -> dict[str, Relation]:
         fold(table.name): Relation(
             quoted(fold(table.name)), {fold(column.name): quoted(fold(column.name)) for column in table.columns}
         )
-        for table in schema.tables
+        for table in (*schema.tables, *schema.parts)
     }
 
 

@@ -10,6 +10,7 @@ import pytest
 
 from conf.errors import QuorumError
 from conf.reading import use_reading
+from rewards.instances.small import SmallDatabases
 from rewards.sql.dialect import dialect_named
 from rewards.sql.duckdb.files import opened
 from rewards.sql.files import describe_absence, engine_of, is_table_set
@@ -120,6 +121,11 @@ def test_what_the_names_of_parts_say_becomes_a_column(write, names, whole, label
     found = [row[-1] for row in rows(shop, f'FROM "{whole}" ORDER BY units')]
     assert found == (labels or ["east_2022", "east_2023", "west_2022"])
     assert [len(rows(shop, f'FROM "{part.name}"')) for part in DUCKDB.schema(shop).parts] == [1] * len(names)
+
+
+def test_a_small_database_for_a_part_has_its_whole(write):
+    small = SmallDatabases(write(YEARS), ["SELECT sum(units) FROM sales_2023"], dialect="duckdb")
+    assert [table.name for table in small.tables] == ["sales"]
 
 
 def test_files_that_share_no_word_are_named_after_their_folder(write):
