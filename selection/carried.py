@@ -6,6 +6,7 @@ from pydantic import (
     BeforeValidator,
     Field,
     FiniteFloat,
+    NonNegativeFloat,
     NonNegativeInt,
     SerializerFunctionWrapHandler,
     model_serializer,
@@ -18,10 +19,26 @@ from conf.schema.environment import EnvironmentConfig, PlainAnswer
 from conf.schema.reward import BudgetConfig, FormatReward
 from conf.schema.rollout import PromptConfig, SamplingConfig, fill_saved_prompt
 from conf.schema.stages import EvaluationConfig
+from conf.shipped import DefaultModel
 from selection.confidence.chance import Confidence
 
 RULES_VERSION = 2
 """Of a new project. 1 is that of release 0.8.0 and earlier ones, which take synthetic questions for the user's."""
+
+
+class LineUp(Section):
+    """Who proposes queries in a project that answers together with default models.
+
+    >>> LineUp(defaults=("smollm2_135m_sql_business",), trained=1.0).lookup
+    False
+    """
+
+    defaults: Annotated[tuple[DefaultModel, ...], Field(min_length=1)]
+    """Only these can be named, so that no model's file makes Quorum download another."""
+    trained: NonNegativeFloat = 0.0
+    """What the trained model's probabilities count beside those of the first default model; 0: it is not asked."""
+    lookup: bool = False
+    """Whether the look-up proposes queries."""
 
 
 class Carried(Section):
@@ -61,6 +78,8 @@ class Carried(Section):
     """For a model with a look-up: the rules of answering with which it was fitted, and which it keeps."""
     reading: Reading = READING
     """The release by whose rules it reads files of tables. A stored file that lacks it means 0.8.0."""
+    line_up: LineUp | None = None
+    """For a model with a look-up: default models propose too, and their checks hold. None: it answers without them."""
     tables: tuple[str, ...] = ()
     """For a model with a look-up and no prompt.database: the tables of the database that the look-up is about."""
 
@@ -80,6 +99,11 @@ class Carried(Section):
         return self.rules_version == 1
 
     @property
+    def asks_lookup(self) -> bool:
+        """Whether its look-up, if it has one, proposes queries."""
+        return self.line_up is None or self.line_up.lookup
+
+    @property
     def takes_likeliest(self) -> bool:
         """Whether the likeliest replies may stand in for samples. With thoughts they would differ in their wording, and
         hardly in their queries.
@@ -90,7 +114,7 @@ class Carried(Section):
     def _omit_unused_weights(self, dump: SerializerFunctionWrapHandler) -> dict[str, Any]:
         """Earlier releases then still read the file of a model without a look-up."""
         unused: tuple[str, ...] = ("weights", "lookup_leads", "confidence") if self.weights is None else ()
-        unused += tuple(name for name in ("tables", "checks_data") if not getattr(self, name))
+        unused += tuple(name for name in ("tables", "checks_data", "line_up") if not getattr(self, name))
         if self.rules_version == 1:
             unused += ("rules_version",)
         return {name: value for name, value in dump(self).items() if name not in unused}

@@ -4,7 +4,7 @@ The queries are executed and repaired, the rules propose further candidates (ame
 Nothing changes it afterwards.
 """
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import partial
 
@@ -25,6 +25,7 @@ from selection.evidence import only_supports
 from selection.first_rows import find_oversized, list_oversized, run_first_rows
 from selection.inquiry import Inquiry
 from selection.lookup import Proposal
+from selection.missing_keys import advise_on_join
 from selection.replies import Sampled
 from selection.token_limit import is_cut_off
 from selection.untrained import WEIGHTS, adapt_signals
@@ -57,8 +58,8 @@ def choose(
     is_untrained: bool,
     amends: bool,
 ) -> Choice:
-    """The model's coefficients choose, or those of untrained.py, or else its voter. With `amends`, rules may also
-    change what a query means. The task's gold queries are not read.
+    """The model's coefficients choose, or those of untrained.py, or else its voter. `is_untrained`: the signals are
+    those of untrained.py. With `amends`, rules may also change what a query means. No gold query is read.
 
     Raises DatabaseUnreadable if the database or an executor is lost.
     """
@@ -66,24 +67,26 @@ def choose(
     prompted = [sampled for sampled in replies if not sampled.refusal]
     if not prompted:
         return Choice(answer=NoAnswer(f"{_REFUSED}: {replies[0].refusal}"))
-    written = [entry for sampled in prompted for entry in _read_replies(task, sampled, carried)]
+    written = [entry for sampled in prompted for entry in _read_replies(task, sampled, sampled.carried or carried)]
     if declined := _find_act(written):
         return Choice(answer=declined, replies=replies)
 
+    first_carried = prompted[0].carried or carried
     cast = partial(
         cast_ballots,
         task=task,
         probe=inquiry.probe,
         repair=carried.repair,
-        learned=carried.prompt.database,
+        learned=first_carried.prompt.database,
         outcomes=inquiry.outcomes,
     )
     entries = written + [_enter_proposal(proposal, carried) for proposal in proposals]
     ballots = cast(entries)
-    if amended := list(amend_ballots(ballots, inquiry, carried, changes_meaning=amends)):
+    if amended := list(amend_ballots(ballots, inquiry, first_carried, changes_meaning=amends)):
         ballots = cast(entries + amended)
 
-    options = _rank_options(ballots, inquiry, carried, prompted[0].model if is_untrained else None)
+    shares = {sampled.model: sampled.share for sampled in prompted}
+    options = _rank_options(ballots, inquiry, carried, shares if is_untrained else None)
     winner = options[0].ballot if options else None
     if carried.weights is None and not is_untrained:
         winner = _vote(list_model_ballots(ballots), task, carried.voter)
@@ -96,7 +99,7 @@ def choose(
         return found(answer=_credit(first_rows, oversized, ballots))
     if winner is None:
         completions = [completion for sampled in prompted for completion in sampled.completions]
-        return found(answer=_explain_no_answer(task, completions, ballots, carried))
+        return found(answer=_explain_no_answer(task, completions, ballots, first_carried))
 
     answer = _credit(_build_answer(task, winner, ballots, candidates=len(written)), winner, ballots)
     if carried.weights is not None:
@@ -106,11 +109,11 @@ def choose(
 
 
 def _rank_options(
-    ballots: Sequence[Ballot], inquiry: Inquiry, carried: Carried, untrained_model: str | None
+    ballots: Sequence[Ballot], inquiry: Inquiry, carried: Carried, shares: Mapping[str, float] | None
 ) -> list[Option]:
-    """None where a vote decides. `untrained_model` is the one that was asked first."""
+    """None where a vote decides. With the `shares` of the models, the signals are those of untrained.py."""
     review = inquiry.review
-    weights = carried.weights if untrained_model is None else WEIGHTS
+    weights = carried.weights if shares is None or carried.line_up else WEIGHTS
     if weights is None:
         return []
     options = list_options(
@@ -119,8 +122,8 @@ def _rank_options(
         lookup_leads=carried.lookup_leads,
         count_conflicts=lambda sql: len(review.find_conflicts(sql)) if review else 0,
     )
-    if untrained_model is not None:
-        options = [adapt_signals(option, inquiry, untrained_model) for option in options]
+    if shares is not None:
+        options = [adapt_signals(option, inquiry, shares) for option in options]
     return [options[place] for place in rank_places([option.signals for option in options], weights)]
 
 
@@ -214,8 +217,9 @@ def _explain_no_answer(
     sql = written[0].entry.sql
     reason = explain_failure(sql, task, carried.prompt.language, carried.prompt.database) or written[0].execution.error
     first_line = (reason or "").partition("\n")[0][:200]
-    message = f"none of {count} candidates ran; {sql!r} failed: {reason}"
-    return NoAnswer(message, f"the model wrote no query that runs ({first_line})")
+    advice = advise_on_join(sql, task, carried.prompt.database)
+    message = f"none of {count} candidates ran; {sql!r} failed: {reason}{advice}"
+    return NoAnswer(message, f"the model wrote no query that runs ({first_line}){advice}")
 
 
 def _build_answer(task: SqlTask, winner: Ballot, ballots: Sequence[Ballot], *, candidates: int) -> VotedAnswer:

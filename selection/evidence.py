@@ -18,9 +18,8 @@ def choose_evidence(lookup: Lookup, carried: Carried) -> Lookup:
 
 
 def has_little_evidence(lookup: Lookup, carried: Carried) -> bool:
-    """Whether it has synthetic questions and few others. A new wording then says as little as without training."""
-    evidence = choose_evidence(lookup, carried)
-    return evidence is not lookup and len(evidence.known) < FEW_KNOWN
+    """Whether the user's own questions are so few that a new wording says as little as without training."""
+    return not carried.trusts_synthetic and len(lookup.without_made.known) < FEW_KNOWN
 
 
 def is_evidence(task: SqlTask, carried: Carried) -> bool:

@@ -35,14 +35,15 @@ class Inquiry:
         self.outcomes = Outcomes()
         self._carried, self._lookup, self._values = carried, lookup, values
         self._learned = read_learned(carried.prompt.database) if carried.prompt.database else None
-        self.evidence = choose_evidence(lookup or NO_LOOKUP, carried)
+        self.evidence = NO_LOOKUP if carried.line_up else choose_evidence(lookup or NO_LOOKUP, carried)
+        """The known questions that may decide a doubt. The default models know other words than these have."""
 
     @cached_property
     def review(self) -> Review | None:
         """None if nothing finds its values, and for a follow-up, whose words are not all that it says."""
         if self.task.earlier:
             return None
-        if self._lookup is not None and self._lookup.known:
+        if self._lookup is not None and self._lookup.known and not self._carried.line_up:
             return Review(
                 self.task,
                 self.evidence,
@@ -51,10 +52,15 @@ class Inquiry:
                 checks_data=self._carried.checks_data,
                 earlier_rules=self._carried.has_earlier_rules,
             )
-        if self._values is None or self._carried.weights is not None:
+        if self._values is None or (self._carried.weights is not None and not self._carried.line_up):
             return None
         names = learn_usage(NO_LOOKUP, self.task).names
-        return Review(self.task, NO_LOOKUP, self.probe, self._values.find(self.task, names), checks_data=True)
+        own = (self._lookup or NO_LOOKUP).without_made
+        return Review(self.task, NO_LOOKUP, self.probe, self._values.find(self.task, names), checks_data=True, own=own)
+
+    @property
+    def has_little_evidence(self) -> bool:
+        return has_little_evidence(self._lookup or NO_LOOKUP, self._carried)
 
     @property
     def is_large_database(self) -> bool:
@@ -97,7 +103,7 @@ class Inquiry:
         """What speaks against a query as the answer."""
         doubts = find_doubts(self.task, self.evidence, self._probe_for(sql), self.review)
         doubts = replace(doubts, respelt=doubts.respelt + self._list_used_guesses(sql))
-        if has_little_evidence(self._lookup or NO_LOOKUP, self._carried):
+        if self.has_little_evidence:
             return replace(doubts, unknown=(), surprise=0.0, departures=())
         return doubts
 
@@ -121,7 +127,7 @@ class Inquiry:
     @cached_property
     def _guesses(self) -> list[Mention]:
         """Words that pass for misspelt texts because synthetic questions lack them. No check insists on them."""
-        if self._lookup is None or self._lookup is self.evidence:
+        if self._lookup is None or self._lookup is self.evidence or not self._carried.asks_lookup:
             return []
         own = self.evidence.find_values(self.task)
         return [value for value in self._lookup.find_values(self.task) if value.is_respelt and value not in own]

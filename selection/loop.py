@@ -3,8 +3,8 @@
 1. `run_verified`: a question that the user has verified gets that query, and needs no model.
 2. `gather`: any other is read once (inquiry.py), and the look-up proposes queries. The surer it is, the fewer replies
    the model adds.
-3. `choose`: the queries are executed, rules propose further candidates, and the best result answers (choice.py). A
-   model that has not learned the database may have a partner, whose queries then compete too (untrained.py).
+3. `choose`: the queries are executed, rules propose further candidates, and the best result answers (choice.py). Where
+   several models propose (proposers.py), the next is asked until the choice is settled (untrained.py).
 4. `rate`: the checks and the confidence say how sure that answer is (confidence/).
 5. `settle`: the user's verdicts have the last word, and what a person should not be shown is declined (declining.py).
 
@@ -27,7 +27,7 @@ from selection.answer import FROM_LOOKUP, NoAnswer, ReplyWithoutQuery, VotedAnsw
 from selection.carried import Carried
 from selection.choice import Choice, choose
 from selection.confidence.doubts import Doubts
-from selection.confidence.rating import DECLINED, REJECTED, rate_answer, rate_verified
+from selection.confidence.rating import DECLINED, REJECTED, add_sources, rate_answer, rate_verified
 from selection.confidence.trust import Trust
 from selection.declining import decline, find_objection
 from selection.evidence import choose_evidence, has_little_evidence, only_supports
@@ -36,10 +36,11 @@ from selection.inquiry import Inquiry
 from selection.late_values import SAMPLING_LINKERS, describe_partial_search
 from selection.lookup import NO_LOOKUP, KnownQuestion, Lookup, Proposal, Verified
 from selection.named_values import NamedValues
+from selection.proposers import add_trained, order_defaults
 from selection.replies import Proposer, Sampled, Sampler
 from selection.today import describe_periods
 from selection.token_limit import describe_cut_off
-from selection.untrained import LAST_SAMPLES, is_settled, rate_agreement
+from selection.untrained import AGREED, AGREED_AFTER_TRAINING, LAST_SAMPLES, is_settled, rate_agreement
 from selection.weighing import PROPOSALS, REWORDED, count_replies
 
 Run = Callable[[Sequence[str]], list[Execution]]
@@ -75,8 +76,8 @@ class Gathered:
     sampled: Sampled
     count: int
     """The replies that the model was asked for; 0 if the look-up answers alone."""
-    reserve: Proposer | None = None
-    """The model of a pair that has not been asked yet."""
+    reserve: Sequence[Proposer] = ()
+    """The models that have not been asked yet, in their order."""
 
     @property
     def task(self) -> SqlTask:
@@ -107,6 +108,8 @@ class Answerer:
     """Lets the checks run without known questions."""
     partner: Proposer | None = None
     """A second untrained model, which is the better one on large databases that are not about business."""
+    defaults: Sequence[Proposer] = ()
+    """For a project: the default models of `carried.line_up` that can be had here."""
 
     def answer_each(self, tasks: Sequence[SqlTask], n: int | None = None) -> Iterator[VotedAnswer | NoAnswer]:
         """The answers in order. The model writes for all the questions at once.
@@ -129,7 +132,7 @@ class Answerer:
             return answer
         if isinstance(choice.answer, VotedAnswer) and choice.answer.truncated:
             answer = keep_warning(answer, choice.answer)
-        if self.carried.prompt.linking in SAMPLING_LINKERS and gathered.count:
+        if (gathered.sampled.carried or self.carried).prompt.linking in SAMPLING_LINKERS and gathered.count:
             lookup, probe = gathered.inquiry.evidence, gathered.inquiry.probe
             answer = _add_notes(answer, describe_partial_search(gathered.task, answer, lookup, probe))
         return answer
@@ -168,8 +171,8 @@ class Answerer:
         proposed = [self._propose(inquiry) for inquiry in inquiries]
         counts = [self._count_for(*pair, n) for pair in zip(inquiries, proposed, strict=True)]
         search = n is None and self.carried.takes_likeliest
-        turns = [self._order_models(inquiry, n) for inquiry in inquiries]
-        requests = [(first, count) for (first, _), count in zip(turns, counts, strict=True)]
+        turns = [self.order_models(inquiry, n) for inquiry in inquiries]
+        requests = [(first, count) for (first, *_), count in zip(turns, counts, strict=True)]
 
         replies = [Sampled()] * len(tasks)
         for proposer, count in dict.fromkeys(requests):
@@ -182,7 +185,7 @@ class Answerer:
 
         return [
             Gathered(inquiry=inquiry, proposals=proposals, sampled=sampled, count=count, reserve=reserve)
-            for inquiry, proposals, sampled, count, (_, reserve) in zip(
+            for inquiry, proposals, sampled, count, (_, *reserve) in zip(
                 inquiries, proposed, replies, counts, turns, strict=True
             )
         ]
@@ -190,17 +193,21 @@ class Answerer:
     def choose(self, gathered: Gathered) -> tuple[Gathered, Choice]:
         """The choice, and what has competed in the end."""
         choice = self._choose_once(gathered)
-        if gathered.reserve and not is_settled(choice.options, gathered.inquiry):
-            [second] = gathered.reserve.write([gathered.task], gathered.count, search=True)
-            choice = self._choose_once(gathered, second)
-            if gathered.inquiry.is_large_database:
-                return gathered, choice
+        further: list[Sampled] = []
+        trained_leads = self.carried.line_up is not None and self.carried.line_up.trained > 1
+        for proposer in gathered.reserve:
+            if is_settled(choice.options, gathered.inquiry, trained_leads=trained_leads):
+                break
+            further += proposer.write([gathered.task], gathered.count, search=True)
+            choice = self._choose_once(gathered, *further)
+        if further and gathered.inquiry.is_large_database:
+            return gathered, choice
         nothing_ran = all(ballot.candidate.failed for ballot in choice.ballots) or isinstance(choice.answer, NoAnswer)
         is_open = nothing_ran and not isinstance(choice.answer, ReplyWithoutQuery)
         if is_open and gathered.sampled.distinct and not find_oversized(choice.ballots, gathered.inquiry.probe):
             # Samples cost more than the likeliest replies, but one of them may still run.
             count = LAST_SAMPLES if gathered.reserve else gathered.count
-            first, _ = self._order_models(gathered.inquiry, None)
+            first, *_ = self.order_models(gathered.inquiry)
             [sampled] = first.write([gathered.task], count, search=False)
             gathered = replace(gathered, sampled=sampled)
             choice = self._choose_once(gathered)
@@ -224,11 +231,16 @@ class Answerer:
         objection = self._recall_verdict(inquiry.task, answer.sql)
         hasty = not sampled.distinct and answer.candidates < self._count_for(inquiry, gathered.proposals)
         trust = rate_answer(answer, doubts, confidence, objection=objection, hasty=hasty)
+        if self._names_sources(inquiry):
+            trust = add_sources(trust, answer)
         trust = replace(trust, reasons=trust.reasons + inquiry.explain_nothing(answer.plain_sql, answer.execution))
         unread = describe_unread(answer.sql, answer.plain_sql, inquiry.probe)
         trust = replace(trust, reasons=(*trust.reasons, *map(visible, unread)))
-        if self.is_untrained and choice.options and answer.sql == choice.options[0].ballot.candidate.sql:
-            trust = rate_agreement(trust, choice.options, inquiry)
+        is_weighed = bool(choice.options) and answer.sql == choice.options[0].ballot.candidate.sql
+        if self._has_default_checks and is_weighed and trust.certainty != "sure":
+            is_trained = self.carried.line_up is not None and self.carried.line_up.trained > 0
+            agreed = AGREED_AFTER_TRAINING if is_trained else AGREED
+            trust = rate_agreement(trust, choice.options, inquiry, agreed=agreed)
         if self.carried.confidence and self.lookup and not inquiry.is_measured:
             trust = replace(trust, basis="no confidence is measured for a follow-up, or for another database")
         return _add_notes(replace(answer, trust=trust, doubts=doubts), notes)
@@ -238,7 +250,7 @@ class Answerer:
         answer = self.obey(task, answer)
         if answer.trust.declined or answer.trust.accepted or isinstance(answer, ReplyWithoutQuery):
             return answer
-        lookup = NO_LOOKUP if self.knows_only_names else self.lookup
+        lookup = NO_LOOKUP if self.knows_only_names or self.carried.line_up else self.lookup
         evidence = choose_evidence(lookup, self.carried) if lookup else None
         knows_business = self.carried.prompt.linking == "typed"  # the prompt of that starting model
         objection = find_objection(task, answer, evidence, knows_business=knows_business)
@@ -261,6 +273,20 @@ class Answerer:
         # Without a temperature all candidates would be the same, which vLLM refuses.
         return count if self.carried.sampling.temperature else min(count, 1)
 
+    def order_models(self, inquiry: Inquiry, n: int | None = None) -> list[Proposer]:
+        """The models in the order in which they are asked. `n` counts one model's samples, and the checks that choose
+        between models cannot read a follow-up.
+        """
+        line_up = self.carried.line_up
+        if line_up is None:
+            ordered = order_defaults([self._proposer, *filter(None, [self.partner])], inquiry)
+        elif inquiry.task.earlier and self.carried.history:  # it has learned the user's conversations
+            ordered = [self._proposer]
+        else:
+            defaults = order_defaults([self._adapt(default) for default in self.defaults], inquiry)
+            ordered = add_trained(defaults, self._proposer, line_up.trained)
+        return ordered[:1] if n or inquiry.task.earlier else ordered
+
     def find_doubts(self, task: SqlTask, sql: str) -> Doubts:
         """What speaks against a query as the answer."""
         return self.read(task).find_doubts(sql)
@@ -274,7 +300,7 @@ class Answerer:
         return Probe(query=query, executors=self.executors)
 
     def _propose(self, inquiry: Inquiry) -> list[Proposal]:
-        if self.lookup is None or inquiry.review is None:
+        if self.lookup is None or not self.carried.asks_lookup or inquiry.review is None:
             return []
         task, familiar = inquiry.task, inquiry.review.familiar_task
         proposals = self.lookup.propose(familiar, PROPOSALS)
@@ -289,6 +315,8 @@ class Answerer:
 
     def _count_for(self, inquiry: Inquiry, proposals: Sequence[Proposal], n: int | None = None) -> int:
         """A proposal that only supports, or conflicts with the question, does not spare the model its replies."""
+        if self.carried.line_up:  # the models have shown that they are needed
+            return self.count_replies((), n)
         proposals = [proposal for proposal in proposals if not only_supports(proposal, self.carried)]
         if proposals and (review := inquiry.review):
             proposals = [proposal for proposal in proposals[:1] if not review.find_conflicts(proposal.sql)]
@@ -298,22 +326,25 @@ class Answerer:
     def _proposer(self) -> Proposer:
         return Proposer(name=self.name, sampler=self.sampler, sampling=self.carried.sampling)
 
-    def _order_models(self, inquiry: Inquiry, n: int | None) -> tuple[Proposer, Proposer | None]:
-        """The model that is asked first, and the other. `n` counts one model's samples, and the checks that choose
-        between two models cannot read a follow-up.
-        """
-        if self.partner is None:
-            return self._proposer, None
-        first, second = self._proposer, self.partner
-        if not inquiry.suits_business_model:
-            first, second = second, first
-        return first, None if n or inquiry.task.earlier else second
+    @property
+    def _has_default_checks(self) -> bool:
+        return self.is_untrained or self.carried.line_up is not None
+
+    def _names_sources(self, inquiry: Inquiry) -> bool:
+        """Whether a best guess without a finding is doubted for its weak support. That takes many known questions."""
+        return not self._has_default_checks and not inquiry.has_little_evidence
+
+    def _adapt(self, default: Proposer) -> Proposer:
+        """Whether a default model's queries are repaired is the project's setting."""
+        assert default.carried is not None
+        return replace(default, carried=default.carried.model_copy(update={"repair": self.carried.repair}))
 
     def _choose_once(self, gathered: Gathered, *more: Sampled) -> Choice:
-        is_untrained = self.is_untrained and gathered.inquiry.review is not None
+        is_untrained = self._has_default_checks and gathered.inquiry.review is not None
         amends = self.carried.weights is not None
         if is_untrained:
-            amends = self.knows_only_names and self.carried.repair  # a larger model knows better than the rules
+            is_small = self.knows_only_names or self.carried.line_up is not None
+            amends = is_small and self.carried.repair  # a larger model knows better than the rules
         replies = [gathered.sampled, *more]
         return choose(
             gathered.inquiry,

@@ -7,6 +7,7 @@ from typing import Protocol, runtime_checkable
 from conf.schema.rollout import SamplingConfig
 from rewards.carriers import SqlTask
 from rollout.carriers import Completion
+from selection.carried import Carried
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -28,7 +29,11 @@ class Sampled:
     model: str = ""
     """The name of the model that wrote them."""
     max_tokens: int = 0
-    """The token limit of each. `Proposer` sets it."""
+    """The token limit of each. `Proposer` sets it, and the following two."""
+    share: float = 1.0
+    """What their probabilities count beside those of other models."""
+    carried: Carried | None = None
+    """The settings by which they are read; None: those of the model that the user has named."""
 
 
 class Sampler(Protocol):
@@ -65,6 +70,10 @@ class Proposer:
     name: str
     sampler: Sampler = field(compare=False)
     sampling: SamplingConfig = field(compare=False)
+    share: float = 1.0
+    """What its probabilities count beside those of other models."""
+    carried: Carried | None = field(default=None, compare=False)
+    """Its own settings, if they may differ from those of the model that the user has named."""
 
     def write(self, tasks: Sequence[SqlTask], count: int, *, search: bool) -> list[Sampled]:
         """Returns `count` samples for each task, or with `search` the likeliest replies. A count of 1 gives the greedy
@@ -77,4 +86,7 @@ class Proposer:
             written = find_candidates(self.sampler, tasks, n=count, sampling=self.sampling)
         else:
             written = self.sampler.sample(tasks, n=count, sampling=self.sampling)
-        return [replace(sampled, model=self.name, max_tokens=self.sampling.max_tokens) for sampled in written]
+        limit = self.sampling.max_tokens
+        return [
+            replace(own, model=self.name, max_tokens=limit, share=self.share, carried=self.carried) for own in written
+        ]

@@ -16,7 +16,7 @@ from operate.ask.databases import locate_database
 from operate.ask.engine import choose_engine, find_quick_obstacle, needs_vllm, open_vllm
 from operate.ask.fallback import Fallback
 from operate.ask.journal import EXPORTED, Journal
-from operate.ask.model import AskedModel
+from operate.ask.model import AskedModel, open_default
 from operate.ask.new_lines import NewLines
 from operate.ask.samplers import ChatSampler, Completer, LateSampler, Loading
 from operate.ask.served import RemoteEngine
@@ -96,13 +96,30 @@ def open_partner(model: AskedModel, *, seed: int = 0) -> Proposer | None:
     """Returns the second model of a pair, which loads with its first question. Says why, if it cannot run here.
     Raises QuorumError.
     """
-    if (partner := model.partner) is None:
-        return None
-    obstacle = "vLLM was asked for" if needs_vllm(partner) else find_quick_obstacle(partner)
+    return model.partner and _open_beside(model, model.partner, seed)
+
+
+def open_defaults(model: AskedModel, *, seed: int = 0) -> list[Proposer]:
+    """Returns the default models that propose for a project. Says which cannot be had here, and why."""
+    if model.carried.line_up is None or model.endpoint:
+        return []
+    proposers = []
+    for name in model.carried.line_up.defaults:
+        try:
+            proposers.append(_open_beside(model, open_default(name), seed))
+        except QuorumError as error:
+            say(visible(f"{model.name} answers without {name}: {error}"))
+    return [proposer for proposer in proposers if proposer]
+
+
+def _open_beside(model: AskedModel, other: AskedModel, seed: int) -> Proposer | None:
+    """A process has room for only one of vLLM's engines, so the other model needs Quorum's own."""
+    obstacle = "vLLM was asked for" if needs_vllm(other) else find_quick_obstacle(other)
     if obstacle is not None:
-        say(visible(f"{model.name} answers without {partner.name}, which needs Quorum's own engine: {obstacle}"))
+        say(visible(f"{model.name} answers without {other.name}, which needs Quorum's own engine: {obstacle}"))
         return None
-    return Proposer(name=partner.name, sampler=open_sampler(partner, seed=seed), sampling=partner.carried.sampling)
+    sampler, carried = open_sampler(other, seed=seed), other.carried
+    return Proposer(name=other.name, sampler=sampler, sampling=carried.sampling, carried=carried)
 
 
 def check_single_turn(model: AskedModel) -> None:
@@ -115,8 +132,8 @@ def check_single_turn(model: AskedModel) -> None:
 
 
 class Asker:
-    """Answers questions with one model, and its partner if it has one. Close it to end its executors and to free the
-    models. Threads may share it if they may share the sampler.
+    """Answers questions with one model, and the default models that propose beside it. Close it to end its executors
+    and to free the models. Threads may share it if they may share the sampler.
     """
 
     def __init__(
@@ -129,13 +146,14 @@ class Asker:
         seed: int = 0,
     ) -> None:
         """Without `verified`, those of the model and its run count. `fallback` is the model's, if others share it; it
-        is not closed. `seed` is for its partner. Raises QuorumError for an agent, and for a damaged look-up.
+        is not closed. `seed` is for the other models. Raises QuorumError for an agent, and for a damaged look-up.
         """
         check_single_turn(model)
         self._model, self._sampler = model, sampler
         lookup = (verified.lookup if verified else None) or model.read_lookup()
         self._verified = verified or VerifiedQuestions(lookup, model.read_data(), model.read_other_data())
         self._partner, self._values = open_partner(model, seed=seed), NamedValues()
+        self._defaults = open_defaults(model, seed=seed)
         self._executors = ExecutorPool(model.executors)
         is_untrained = lookup is None and (is_shipped(model.name) or model.plain or model.partner is not None)
         has_index = model.carried.prompt.linking in ("more_names", "typed")  # so the checks cost it nothing
@@ -149,8 +167,9 @@ class Asker:
             knows_only_names=is_shipped(model.name),
             name=model.name,
             is_untrained=is_untrained,
-            values=self._values if is_untrained or has_index else None,
+            values=self._values if is_untrained or has_index or model.carried.line_up else None,
             partner=self._partner,
+            defaults=self._defaults,
         )
         self._new_lines = NewLines(lookup, self._verified) if lookup else None
         if model.folder:
@@ -198,10 +217,8 @@ class Asker:
         answerer = self._with_repair(False)
         [gathered] = answerer.gather([task], n=1)  # the model is asked even if the question is verified
         answerer.answer(gathered)
-        if self._partner:
-            own = Proposer(name=self._model.name, sampler=self._sampler, sampling=self._model.carried.sampling)
-            other = self._partner if gathered.sampled.model == own.name else own
-            other.write([task], 1, search=False)
+        for proposer in answerer.order_models(gathered.inquiry)[1:]:
+            proposer.write([task], 1, search=False)
 
     def close(self) -> None:
         if self._own_fallback:
@@ -209,8 +226,9 @@ class Asker:
         self._executors.close()
         if isinstance(self._sampler, Loading):
             self._sampler.close()
-        if self._partner and isinstance(self._partner.sampler, Loading):
-            self._partner.sampler.close()
+        for proposer in filter(None, [self._partner, *self._defaults]):
+            if isinstance(proposer.sampler, Loading):
+                proposer.sampler.close()
         self._values.close()
 
     def _choose_lookup(self, task: SqlTask) -> Lookup | None:

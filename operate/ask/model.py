@@ -278,7 +278,13 @@ def _open_partner(name: str) -> AskedModel | None:
     if os.environ.get(ENGINE) == "vllm":
         say(f"{ANSWERING} answers without {name}, which needs Quorum's own engine: vLLM was asked for")
         return None
-    return replace(_open_or_stand_in(name), accelerator="cpu", engine=ENGINES["cpu"])
+    return open_default(name)
+
+
+def open_default(name: str) -> AskedModel:
+    """One of the default models, for a project that names it. Raises QuorumError."""
+    model = _open_folder(name) if name == ANSWERING else _open_or_stand_in(name)
+    return replace(model, accelerator="cpu", engine=ENGINES["cpu"])
 
 
 def _open_or_stand_in(name: str) -> AskedModel:

@@ -17,7 +17,7 @@ from conf.load import load
 from conf.own_files import HERE, read_command_line
 from conf.paths import absolute, plain_path, split_checkpoint
 from conf.schema.root import TrainConfig
-from conf.shipped import EXPERIMENTS, START, is_shipped
+from conf.shipped import EXPERIMENTS, FEW_QUESTIONS, START, is_shipped
 from curation.folders import write_lines
 from curation.grow.checks import Grown
 from operate.new.questions import Problem, Usable
@@ -50,6 +50,9 @@ defaults:
   heldout: {here}/{heldout}
 {grown}  # The database of examples that name none.
   database: {database}
+evaluation:
+  # The default models of `quorum ask` answer too. The trained one joins them if your questions show a gain.
+  defaults: true
 run:
   # A second training needs another name; `quorum improve` goes on from the first. After an interruption: resume=auto.
   name: {name}
@@ -100,6 +103,8 @@ class Recipe:
     minutes: int
     reads_schema: bool = False
     on_gpu: bool = False
+    has_few_questions: bool = False
+    """The validation set is too small to show what a high learning rate makes a model forget."""
     settings: tuple[tuple[str, str], ...] = ()
     """Dotted names with values, for this machine and this database."""
 
@@ -157,7 +162,11 @@ class Project:
         return self.model if is_shipped(self.model) else None
 
     def name_experiment(self, recipe: Recipe) -> str:
-        return EXPERIMENTS[self.shipped] if self.shipped and not recipe.reads_schema else recipe.experiment
+        if self.shipped is None or recipe.reads_schema:
+            return recipe.experiment
+        if recipe.has_few_questions and self.shipped in FEW_QUESTIONS:
+            return FEW_QUESTIONS[self.shipped]
+        return EXPERIMENTS[self.shipped]
 
     def check(self) -> None:
         """Raises QuorumError for a folder with content, and for a database or a model that cannot exist."""

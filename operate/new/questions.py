@@ -43,6 +43,9 @@ TOLD_TOGETHER = 500
 GROWN_PER_COLUMN = 4
 FITTING = 650
 """Questions over which SFT makes its passes in the recipe's time."""
+FITTING_FEW, MADE_PER_OWN, LEAST_MADE = 200, 2, 32
+"""The same for the larger start of experiment=few_questions. Many templates would drown a few questions, so there are
+only so many for each, or so many in all."""
 CONTRAST_SHARES = (0.04, 0.25)
 """The fewest and the most contrast questions for each training question."""
 LEAST_EXECUTORS = 2
@@ -142,13 +145,22 @@ def make_questions(database: Path, config: TrainConfig, pool: ExecutorPool, prog
     return _check(None, records, database, config, pool, progress)
 
 
-def cover_gaps(database: Path, train: Sequence[Usable], heldout: Sequence[Usable], config: TrainConfig) -> list[Grown]:
+def cover_gaps(
+    database: Path,
+    train: Sequence[Usable],
+    heldout: Sequence[Usable],
+    config: TrainConfig,
+    *,
+    has_few_questions: bool = False,
+) -> list[Grown]:
     """Made questions about what the training questions leave out, and contrast questions of these. The more columns,
     the more are made. But they take their time from the user's own questions, so they hardly more than fill what those
     leave of it. Raises QuorumError.
     """
     columns = sum(len(table.columns) for table in read_schema(database).tables)
     room = FITTING - len(train)
+    if has_few_questions:
+        room = min(FITTING_FEW - len(train), max(LEAST_MADE, MADE_PER_OWN * len(train)))
     fewest, most = (int(share * len(train)) for share in CONTRAST_SHARES)
     budget, golds = config.reward.execution.budget, [sql for one in train for sql in one.task.gold_sqls[:1]]
     with open_executors(config) as pool:

@@ -13,13 +13,16 @@ from rewards.sql.schema import DatabaseSchema
 from rollout.tasks.check import describe_empty
 
 FEW = 100
-"""Below this number of training questions, `quorum data grow` is advised, and the user's own count as few."""
+"""Below this number of training questions, `quorum data grow` is advised."""
 SHOWN = 20
 """Most problems that are printed."""
-UNPAID = (
-    "With few or no questions of your own, training a project has not paid: in our trials, `quorum ask --db` without "
-    "training was right as often, or more often (docs/results.md)."
-)
+GAINS = {
+    0: "Without questions of your own, nothing can show a gain: the project will answer as `quorum ask --db` does",
+    1: "With so few questions, expect about the accuracy of `quorum ask --db`, which needs no training",
+    25: "With so many questions, expect a few points more than `quorum ask --db` gets without training",
+    300: "With so many questions, expect a clear gain over `quorum ask --db`, the more so if they are much alike",
+}
+"""From each number of the user's own questions on, what a training is likely to gain."""
 _KINDS = {(True, False): "with SQL", (False, True): "with an answer", (True, True): "with both"}
 
 
@@ -54,8 +57,8 @@ def describe_questions(project: Project, found: Questions, train: int, heldout: 
 def describe_next(project: Project, found: Questions, train: int, question: str) -> Iterator[str]:
     """Advice for questions that are too few or made, and the three commands. `train` includes the made ones."""
     folder = project.folder
-    if found.file is None or len(found.usable) < FEW:
-        yield f"{UNPAID}\n"
+    own = sum(not one.task.made for one in found.usable)
+    yield f"{GAINS[max(least for least in GAINS if least <= own)]} (docs/results.md).\n"
     if found.file is None:
         yield f"A score on synthetic questions says little about real ones: put your own into {folder / HELDOUT}.\n"
     elif train < FEW:

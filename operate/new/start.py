@@ -10,6 +10,7 @@ from conf.errors import QuorumError
 from conf.schema.root import TrainConfig
 from conf.shipped import ANSWERING, LARGER_START, START
 from curation.folders import fill_folder
+from curation.grow.checks import Grown
 from operate.new.answers import review_answers
 from operate.new.choice import choose_recipe, describe_choice, find_devices, find_shape
 from operate.new.contradictions import review_lines
@@ -29,12 +30,10 @@ from operate.new.report import describe_database, describe_next, describe_questi
 from operate.new.size import ENOUGH_IF_KNOWN, begin_probe, forecast_start, forecast_starts
 from operate.new.trial import choose_questions, try_starts
 from rewards.carriers import SqlTask
+from trainer.evaluation.line_up import TELLING
 from trainer.plan.minutes import Core
 
-NO_TRIAL = (
-    "Without questions of yours, the start is the model of business questions. Training on synthetic questions alone "
-    "can make it worse at those: compare it with `quorum ask --db`."
-)
+NO_TRIAL = "Without questions of yours, the start is the model of business questions."
 
 
 def start_project(
@@ -87,11 +86,15 @@ def _fill(project: Project, file: Path | None, columns: Mapping[str, str], progr
     found, prompts = render_sample(found, renderer, config)
     train, heldout = split_questions(found)
     project.write_splits([*train, *found.unanswerable], heldout, found.problems)
+    recipe = replace(recipe, has_few_questions=sum(not one.task.made for one in heldout) < TELLING)
     progress.begin("generating synthetic questions")
-    made = cover_gaps(project.database, train, heldout, config) if file and not recipe.reads_schema else []
+    made: list[Grown] = []
+    if file and not recipe.reads_schema:
+        made = cover_gaps(project.database, train, heldout, config, has_few_questions=recipe.has_few_questions)
     if made:
         project.write_grown(made)
-        project.write_settings(recipe, grown=True)
+    project.write_settings(recipe, grown=bool(made))
+    config = project.read_settings()
     outlook: list[str] = []
     if probe is not None:
         progress.begin("comparing the starting models")

@@ -91,8 +91,12 @@ def with_lookup(weighed: Weighed | None) -> tuple[Tile, ...]:
     if weighed is None:
         return ()
     count, right = len(weighed.verdicts), weighed.right
+    compared = weighed.compared
+    untrained = (compared.untrained, compared.asked) if compared else (0, 0)
+    who = "with the default models" if weighed.line_up else "model and retrieval"
     shown = (
-        ("Right answers", (right["both"], count), "model and retrieval, as quorum ask answers"),
+        ("Right answers", (right["both"], count), f"{who}, as quorum ask answers"),
+        ("No training", untrained, "your own validation questions, by the default models"),
         ("Baseline", (right["lookup"], count), "retrieval alone, without a model"),
         ("Model alone", (right["model"], count), "its candidates, with repair"),
         ("Known shapes", weighed.by_shape(True), "the query occurs in training with other values"),

@@ -25,7 +25,7 @@ from selection.confidence.weighed import Folded, HeldoutAnswer, Weighed
 from selection.fitting import JudgedOptions, choose_crosswise, estimate_crosswise, fit_confidence, fit_weights
 from selection.lookup import Lookup, query_shape
 from selection.priors import LOOKUP_CONFIDENCE_PRIORS
-from selection.weighing import start_weights
+from selection.weighing import Weights, best_place, start_weights
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -62,6 +62,8 @@ class FitPlan:
     target: float
     """The share of sure answers that should be right."""
     folded: Folded | None = None
+    weights: Weights | None = None
+    """Those of the choice, if they are set and not fitted."""
 
 
 def rate_answers(
@@ -79,13 +81,17 @@ def rate_answers(
     natural = len(answered)
     answered = [*answered, *contrasts]
     options = [question.both for question in answered]
-    start = start_weights(plan.lookup_leads)
+    start = plan.weights or start_weights(plan.lookup_leads)
+    if plan.weights:
+        places = [best_place(own.signals, start) if own.signals else None for own in options]
+    else:
+        places = choose_crosswise(options, start)
 
     # The confidence learns from the option that each question would get as a new one.
     numbers: list[int] = []
     signs: list[Signs] = []
     rights: list[bool] = []
-    for number, place in enumerate(choose_crosswise(options, start)):
+    for number, place in enumerate(places):
         if place is None:
             continue
         question = answered[number]
@@ -121,7 +127,7 @@ def rate_answers(
 
     return Weighed(
         step=step,
-        weights=fit_weights(options, start),
+        weights=dict(plan.weights or fit_weights(options, start)),
         candidates=plan.candidates,
         lookup_leads=plan.lookup_leads,
         folded=plan.folded,

@@ -11,6 +11,7 @@ from selection.token_limit import CUT_OFF
 
 DECLINED = "you have marked this question as one that the database cannot answer"
 REPAIRED = "the model's query had to be repaired"
+BEST_GUESS = "this is only a best guess"
 REJECTED = "you have called this query wrong"
 
 
@@ -39,14 +40,21 @@ def rate_answer(
     chance = 0.0 if objection else confidence.estimate(signs)
     rated = replace(answer.trust, confidence=chance)
     if answer.is_cut_off:
-        return replace(rated, basis="this is only a best guess", reasons=reasons)
+        return replace(rated, basis=BEST_GUESS, reasons=reasons)
     if confidence.is_sure(chance, signs) and hasty:
         return replace(rated, basis="a sure answer needs the usual number of candidates", reasons=reasons)
     if confidence.is_sure(chance, signs):
         return replace(rated, certainty="sure", basis=confidence.meaning)
     if not confidence.calls_sure and chance >= confidence.target:
         return replace(rated, basis="this is a good guess, but this model calls no answer sure", reasons=reasons)
-    return replace(rated, basis="this is only a best guess", reasons=reasons or (_describe_sources(answer),))
+    return replace(rated, basis=BEST_GUESS, reasons=reasons)
+
+
+def add_sources(trust: Trust, answer: VotedAnswer) -> Trust:
+    """Returns the trust with a reason, if it is that of a best guess against which no check speaks."""
+    if trust.reasons or trust.basis != BEST_GUESS:
+        return trust
+    return replace(trust, reasons=(_describe_sources(answer),))
 
 
 def _describe_result(answer: VotedAnswer) -> tuple[str, ...]:

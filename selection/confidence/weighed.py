@@ -3,6 +3,7 @@
 import math
 from dataclasses import dataclass
 
+from selection.carried import LineUp
 from selection.confidence.chance import Certainty, Confidence
 
 
@@ -44,6 +45,48 @@ class Folded:
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
+class Compared:
+    """The project beside the default models without any training, on the user's own questions.
+
+    >>> Compared(asked=4, untrained=2, gained=1, lost=0, training_asked=0, training_untrained=0).sentence
+    'Without training, 2 of your 4 validation questions are right: the project wins 1 and loses 0, which may be chance.'
+    """
+
+    asked: int
+    """Validation questions."""
+    untrained: int
+    """Those of them that are right without training."""
+    gained: int
+    lost: int
+    training_asked: int
+    """Training questions. A project answers them with the user's own queries."""
+    training_untrained: int
+
+    @property
+    def is_significant(self) -> bool:
+        """By a two-sided sign test, at 5 %."""
+        differing = self.gained + self.lost
+        tail = sum(math.comb(differing, count) for count in range(min(self.gained, self.lost) + 1))
+        return 2 * tail / 2**differing < 0.05
+
+    @property
+    def sentence(self) -> str:
+        sentences = []
+        if self.asked:
+            chance = ", which may be chance" if self.gained != self.lost and not self.is_significant else ""
+            sentences.append(
+                f"Without training, {self.untrained} of your {self.asked} validation questions are right: the project "
+                f"wins {self.gained} and loses {self.lost}{chance}."
+            )
+        if self.training_asked:
+            sentences.append(
+                f"Of {self.training_asked} training questions, for which the project has your own answers, "
+                f"{self.training_untrained} are right without training."
+            )
+        return " ".join(sentences) or "There is no question of your own on which training could show a gain."
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
 class Weighed:
     """One evaluation.
 
@@ -66,12 +109,15 @@ class Weighed:
     confidence: Confidence | None = None
     folded: Folded | None = None
     """None in the row of a release without folds."""
+    line_up: LineUp | None = None
+    compared: Compared | None = None
+    """None unless the run has asked all default models."""
 
     @property
     def carried(self) -> dict[str, object]:
         """The fields of quorum.json that it has fitted."""
         fitted = {"weights": self.weights, "candidates": self.candidates, "lookup_leads": self.lookup_leads}
-        return fitted | {"confidence": self.confidence}
+        return fitted | {"confidence": self.confidence, "line_up": self.line_up}
 
     @property
     def _rated(self) -> tuple[HeldoutAnswer, ...]:
@@ -132,6 +178,24 @@ class Weighed:
         """The right answers and the questions whose shape occurs in training, or does not."""
         own = [verdict.both for verdict in self.verdicts if verdict.known_shape is known]
         return sum(own), len(own)
+
+    @property
+    def proposers(self) -> str:
+        """A sentence on who answers; '' if the run has asked no default model."""
+        if self.line_up is None:
+            return "The default models add nothing, and are not asked." if self.compared else ""
+        own = ["the trained model"] * (self.line_up.trained > 0) + ["retrieval"] * self.line_up.lookup
+        *others, last = (*own, *self.line_up.defaults)
+        names = f"{', '.join(others)} and {last}" if others else last
+        unused = (
+            "" if self.line_up.trained else " Your questions show no gain by the trained model, so it is not asked."
+        )
+        return f"The project answers with {names}.{unused}"
+
+    @property
+    def comparison(self) -> str:
+        """Sentences on the project beside no training; '' if the run has asked no default model."""
+        return " ".join(filter(None, (self.compared.sentence if self.compared else "", self.proposers)))
 
     @property
     def sentence(self) -> str:

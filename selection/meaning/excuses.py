@@ -5,13 +5,33 @@ others. Their amendments win answers only in a project, where a query often is t
 from collections.abc import Sequence
 from dataclasses import replace
 
+from rewards.sql.probe import Probe
+from rewards.sql.profile import profile_column
 from selection.meaning.conflict import Comparison, Conflict
 from selection.meaning.outline import stem
 from selection.wording import text_key
 
 
-def weaken_conflicts(conflicts: Sequence[Conflict], pair: Comparison) -> list[Conflict]:
-    return [replace(conflict, edits={}) for conflict in conflicts if not _is_excused(conflict, pair)]
+def weaken_conflicts(conflicts: Sequence[Conflict], pair: Comparison, probe: Probe) -> list[Conflict]:
+    """Raises DatabaseUnreadable."""
+    left = [conflict for conflict in conflicts if not _is_excused(conflict, pair)]
+    return [replace(conflict, edits={}) for conflict in left if not _is_counted(conflict, pair, probe)]
+
+
+def _is_counted(conflict: Conflict, pair: Comparison, probe: Probe) -> bool:
+    """Whether the query counts the rows of a table in which the column that it lacks has another value in each."""
+    names = pair.names
+    if (
+        conflict.kind != "name"
+        or conflict.operands[0] not in names.declared
+        or "count" not in pair.query.calls.values()
+    ):
+        return False
+    table_name, column_name = names.declared[conflict.operands[0]]
+    table = next(one for one in probe.dialect.schema(probe.query.database).tables if one.name == table_name)
+    profile = profile_column(table, next(one for one in table.columns if one.name == column_name), probe)
+    is_label = profile.kind in ("identifier", "text") or table.columns[0].name == column_name
+    return is_label and profile.distinct == profile.filled > 1
 
 
 def _is_excused(conflict: Conflict, pair: Comparison) -> bool:

@@ -72,10 +72,14 @@ class Review:
         *,
         checks_data: bool = False,
         earlier_rules: bool = False,
+        own: Lookup | None = None,
     ) -> None:
         """`values` are those that the question names; None: the look-up finds them. With `checks_data`, a query is
-        also checked against what the columns hold. `earlier_rules` adds the amendments of earlier/.
+        also checked against what the columns hold. `earlier_rules` adds the amendments of earlier/. `own` has the
+        user's queries, which excuse the findings that they have too; None: those of `lookup`.
         """
+        self._own = own or lookup
+        self._own_usage = learn_usage(self._own, task)
         self._checks_data, self._earlier_rules = checks_data, earlier_rules
         self._task, self._lookup, self._probe = task, lookup, probe
         self._usage = learn_usage(lookup, task)
@@ -149,10 +153,12 @@ class Review:
             pair = Comparison(self._wording, self.values, Outline(sql, self._usage.names))
             conflicts = []
             if pair.query.tokens and not self._lookup.has_line(self._task, sql):
-                conflicts = self._usage.find_conflicts(pair, earlier_rules=self._earlier_rules)
+                conflicts = self._usage.find_conflicts(
+                    pair, earlier_rules=self._earlier_rules, excusing=self._own_usage
+                )
                 conflicts += [*self._check_terms(pair), *self._check_patterns(pair)]
                 if not self._lookup.known:
-                    conflicts = weaken_conflicts(conflicts, pair)
+                    conflicts = weaken_conflicts(conflicts, pair, self._probe)
                 if self._checks_data:
                     conflicts = [*self._check_data(pair), *conflicts]
             self._reviewed[sql] = pair.query, conflicts
@@ -169,8 +175,8 @@ class Review:
     @cached_property
     def _refuted_checks(self) -> frozenset[str]:
         refuted: set[str] = set()
-        for known in self._usage.list_nearest(self._wording):
-            values = self._lookup.find_values(replace(self._task, question=known.question, evidence=known.evidence))
+        for known in self._own_usage.list_nearest(self._wording):
+            values = self._own.find_values(replace(self._task, question=known.question, evidence=known.evidence))
             pair = Comparison(Wording(known.question, known.evidence), values, Outline(known.sql, self.names))
             refuted.update(conflict.kind for conflict in check_against_data(pair, self._contents))
         return frozenset(refuted)
@@ -207,7 +213,8 @@ class Review:
             if len(fitting) < 2 or any("," in text for text in fitting) or not self._holds_names(literal.column):
                 continue
             name = literal.text.strip("%")
-            sentence = f"{name!r} fits several of {literal.column}, such as {', '.join(map(repr, fitting))}"
+            examples = ", ".join(map(repr, fitting))
+            sentence = f"{name!r} fits several of {self.names.spell(literal.column)}, such as {examples}"
             conflict = Conflict(kind="pattern", sentence=sentence, operands=(literal.text, *fitting))
             yield add_earlier_edits(conflict, pair) if self._earlier_rules else conflict
 

@@ -102,13 +102,17 @@ class Usage:
         self._list_users = lru_cache(maxsize=1_000)(self._find_users)
         self._list_companions = lru_cache(maxsize=10_000)(self._find_companions)
 
-    def find_conflicts(self, pair: Comparison, *, earlier_rules: bool = False) -> list[Conflict]:
-        """Those that speak against the query, one for each word or part. `earlier_rules` adds those of earlier/."""
-        parts = _list_parts(pair)
+    def find_conflicts(
+        self, pair: Comparison, *, earlier_rules: bool = False, excusing: "Usage | None" = None
+    ) -> list[Conflict]:
+        """Those that speak against the query, one for each word or part. `earlier_rules` adds those of earlier/. The
+        known questions of `excusing` excuse a conflict in place of these.
+        """
+        parts, usage = _list_parts(pair), excusing or self
         found = check_query(pair)
         if earlier_rules:
             found += check_dropped_comparisons(pair)
-        found = [own for own in found if not self._is_usual(own, parts, pair.query, earlier_rules=earlier_rules)]
+        found = [own for own in found if not usage._is_usual(own, parts, pair.query, earlier_rules=earlier_rules)]
         found += self._check_parts(pair)
         found += self._check_words(pair, parts)
         if earlier_rules:

@@ -3,7 +3,7 @@
 import asyncio
 import math
 from collections.abc import AsyncIterator, Sequence
-from contextlib import AsyncExitStack, asynccontextmanager
+from contextlib import AsyncExitStack, ExitStack, asynccontextmanager
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -24,18 +24,21 @@ from rollout.errors import NotEnoughMemory
 from rollout.prompt import PromptRenderer
 from rollout.tasks.check import check_prompts
 from rollout.tasks.records import evenly_spaced
-from selection.confidence.weighed import Folded
+from selection.confidence.weighed import Folded, Weighed
 from selection.evidence import is_evidence
 from selection.likeliest import temper
 from selection.lookup import Lookup, write_lookup
 from selection.lookup.ranking import FORMER_COEFFICIENTS, Features
 from trainer.evaluation.answering import Answering, Services
 from trainer.evaluation.contrast_questions import make_fit_contrasts
+from trainer.evaluation.default_models import DefaultModels
 from trainer.evaluation.evaluate import GreedyAnswer, evaluate, evaluation_reward, record_answers
 from trainer.evaluation.fold_fit import FoldAsker, Questions, fit_by_folds
+from trainer.evaluation.line_up import TELLING
+from trainer.evaluation.line_up_fit import choose_training_questions, has_strong_start
 from trainer.evaluation.native_replies import open_natively
 from trainer.evaluation.rejected import read_rejected
-from trainer.evaluation.weigh import weigh
+from trainer.evaluation.weigh import Defaults, weigh
 from trainer.pacing.ending import LESSON_STEPS, TEACHING_SHARE
 
 
@@ -59,6 +62,7 @@ class Evaluator:
     def __post_init__(self) -> None:
         self.prompts = evenly_spaced(self.heldout_prompts, self.config.evaluation.tasks)
         self._folded: Folded | None = None
+        self._default_models = DefaultModels(self.config.seed)
 
     @asynccontextmanager
     async def open_answering(
@@ -95,11 +99,23 @@ class Evaluator:
         self.heldout.add(record_answers(step, answers), metrics)
         if self.lookup is not None and self.heldout.best_step == step:
             asked = list(zip(self.prompts, answers, strict=True))
-            tokens = metrics["eval/tokens_mean"]
-            folded = await asyncio.to_thread(self._fit_lookup, self.lookup, answering.executors)
-            lookup = self.lookup.with_coefficients(Features(**folded.coefficients))
-            contrasts = await asyncio.to_thread(self._render_contrasts, lookup, answering.executors)
-            weighed = await weigh(
+            add_weighed(self.run, await self._weigh(step, asked, self.lookup, answering, metrics["eval/tokens_mean"]))
+        return metrics
+
+    async def _weigh(
+        self,
+        step: int,
+        asked: Sequence[tuple[Prompt, GreedyAnswer]],
+        lookup: Lookup,
+        answering: Answering,
+        tokens: float,
+    ) -> Weighed:
+        folded = await asyncio.to_thread(self._fit_lookup, lookup, answering.executors)
+        lookup = lookup.with_coefficients(Features(**folded.coefficients))
+        contrasts = await asyncio.to_thread(self._render_contrasts, lookup, answering.executors)
+        with ExitStack() as opened:
+            defaults = await asyncio.to_thread(self._open_defaults, opened) if self.config.evaluation.defaults else None
+            return await weigh(
                 step,
                 asked,
                 lookup,
@@ -109,9 +125,21 @@ class Evaluator:
                 folded=folded,
                 tokens=tokens,
                 config=self.config,
+                defaults=defaults,
             )
-            add_weighed(self.run, weighed)
-        return metrics
+
+    def _open_defaults(self, opened: ExitStack) -> Defaults:
+        by_id = {prompt.task.id: prompt for prompt in self.training_prompts}
+        tasks = choose_training_questions([prompt.task for prompt in by_id.values()], self._own_validation)
+        return Defaults(
+            models=opened.enter_context(self._default_models.open()),
+            training=[by_id[task.id] for task in tasks],
+            has_strong_start=has_strong_start(self.config, self.run),
+        )
+
+    @property
+    def _own_validation(self) -> int:
+        return sum(not prompt.task.made for prompt in self.prompts)
 
     def _fit_lookup(self, lookup: Lookup, executors: ExecutorPool) -> Folded:
         """Once in a run, since no model has a part in it."""
@@ -128,7 +156,8 @@ class Evaluator:
         return self._folded
 
     def _render_contrasts(self, lookup: Lookup, executors: ExecutorPool) -> Sequence[Prompt]:
-        if self.renderer is None:
+        # They teach the coefficients of a project without default models, which takes many validation questions.
+        if self.renderer is None or (self.config.evaluation.defaults and self._own_validation < TELLING):
             return ()
         reward = evaluation_reward(self.config.reward, self.config.evaluation.instances)
         carried = carried_by_training(self.config)

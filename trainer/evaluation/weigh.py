@@ -7,13 +7,15 @@ verified question goes through the whole loop too, since its options teach the c
 import asyncio
 from collections.abc import Container, Sequence
 from contextlib import closing
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from functools import partial
 from statistics import fmean
 
 from conf.events import report
 from conf.schema.root import TrainConfig
+from conf.shipped import DEFAULTS
 from records.carried import carried_by_training
+from rewards.carriers import SqlTask
 from rewards.sql.schema import DatabaseUnreadable
 from rewards.verdicts import Verdicts
 from rollout.carriers import Prompt
@@ -22,19 +24,38 @@ from selection.answer import VotedAnswer
 from selection.ballots import list_model_ballots
 from selection.confidence.chance import list_signs
 from selection.confidence.fit import Answered, FitPlan, add_synthetic, rate_answers
-from selection.confidence.weighed import Folded, Weighed
+from selection.confidence.weighed import Folded, HeldoutAnswer, Weighed
 from selection.evidence import is_evidence, only_supports
 from selection.fitting import JudgedOptions
 from selection.lookup import Lookup
 from selection.loop import Answerer, Gathered
-from selection.replies import Sampled
+from selection.named_values import NamedValues
+from selection.replies import Proposer, Sampled
+from selection.untrained import LINE_UP_WEIGHTS
 from selection.weighing import Option, count_candidates, list_options, should_lead, start_weights
 from trainer.evaluation.answering import Answering
+from trainer.evaluation.default_models import RememberingSampler
 from trainer.evaluation.evaluate import GreedyAnswer, evaluation_reward, find_right
 from trainer.evaluation.fold_fit import limit_unanswerable
+from trainer.evaluation.line_up import choose_line_up, needs_defaults
+from trainer.evaluation.line_up_fit import Contest, with_line_up
 from trainer.evaluation.replies import EvaluationSampler
 from trainer.evaluation.run_answerer import build_answerer
 from trainer.pipeline.loop import TooManyUnscorable
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class Defaults:
+    """What a fit needs to compare a project with no training (evaluation.defaults).
+
+    >>> defaults = Defaults(models=(), training=(), has_strong_start=False)
+    """
+
+    models: Sequence[Proposer]
+    """Those that can be had here."""
+    training: Sequence[Prompt]
+    """The user's training questions that are compared too."""
+    has_strong_start: bool
 
 
 async def weigh(
@@ -48,6 +69,7 @@ async def weigh(
     folded: Folded,
     tokens: float,
     config: TrainConfig,
+    defaults: Defaults | None = None,
 ) -> Weighed:
     """`asked`: each question with the greedy answer that it has got already. `tokens`: the mean length of these.
     `lookup` ranks by the coefficients of `folded`. A question whose queries the infrastructure loses is left out, and
@@ -60,41 +82,99 @@ async def weigh(
     greedy_answers = [greedy for _, greedy in asked]
     carried = carried_by_training(config)
     verdicts = Verdicts(evaluation_reward(config.reward, config.evaluation.instances), answering.executors)
+    known_prompts = [*prompts, *contrasts, *(defaults.training if defaults else ())]
 
-    with closing(EvaluationSampler(answering, [*prompts, *contrasts], greedy_answers)) as sampler:
-        answerer = build_answerer(carried, sampler, lookup, answering.executors)
+    with closing(EvaluationSampler(answering, known_prompts, greedy_answers)) as sampler:
+        answerer = build_answerer(carried, RememberingSampler(sampler), lookup, answering.executors)
         leads = await asyncio.to_thread(_should_lookup_lead, answerer, greedy_answers)
         candidates = config.evaluation.n or (1 if leads else count_candidates(tokens))
         carried = carried.model_copy(update={"lookup_leads": leads, "candidates": candidates})
         answerer = replace(answerer, carried=carried)
 
-        answered, losses = await _answer_all(prompts, answerer, sampler, verdicts)
-        _check_losses(answered, losses, config.reward.max_unscorable_share)
-        contrasting, losses = await _answer_all(contrasts, answerer, sampler, verdicts)
+        fit = _Fit(step=step, prompts=prompts, sampler=sampler, verdicts=verdicts, config=config)
+        plan = FitPlan(candidates=candidates, lookup_leads=leads, target=config.evaluation.sure, folded=folded)
+        alone = await fit.rate(answerer, plan, contrasts)
+        if defaults is None or not defaults.models:
+            return alone
+        with closing(NamedValues()) as values:
+            # With default models beside it, the trained one always gives its likeliest replies.
+            candidates = config.evaluation.n or count_candidates(tokens)
+            carried = carried.model_copy(update={"candidates": candidates})
+            answerer = replace(answerer, carried=carried, defaults=defaults.models, values=values)
+            return await fit.join_defaults(alone, answerer, replace(plan, candidates=candidates), defaults)
 
-    if losses:
-        report("evaluation_unscored", "evaluation", f"{len(losses)} contrast questions are in no fit: {losses[-1]}")
-    plan = FitPlan(candidates=candidates, lookup_leads=leads, target=config.evaluation.sure, folded=folded)
-    own = [question for question in answered if is_evidence(question.task, carried)]
-    synthetic = [question for question in answered if not is_evidence(question.task, carried)]
-    fit = partial(rate_answers, plan=plan)
-    weighed = await asyncio.to_thread(fit, step, own, lookup, answerer.find_doubts, contrasts=contrasting)
-    return add_synthetic(weighed, [question for question in synthetic if question.task.needs_query], lookup)
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class _Fit:
+    step: int
+    prompts: Sequence[Prompt]
+    """The held-out and the unanswerable questions."""
+    sampler: EvaluationSampler
+    verdicts: Verdicts
+    config: TrainConfig
+
+    async def rate(self, answerer: Answerer, plan: FitPlan, contrasts: Sequence[Prompt] = ()) -> Weighed:
+        """Answers the questions, and fits what `plan` leaves open."""
+        lookup, carried = answerer.lookup, answerer.carried
+        assert lookup is not None
+        answered, losses = await self._answer_all(self.prompts, answerer)
+        _check_losses(answered, losses, self.config.reward.max_unscorable_share)
+        contrasting, losses = await self._answer_all(contrasts, answerer)
+        if losses:
+            what = f"{len(losses)} contrast questions are in no fit: {losses[-1]}"
+            report("evaluation_unscored", "evaluation", what)
+
+        own = [question for question in answered if is_evidence(question.task, carried)]
+        synthetic = [question for question in answered if not is_evidence(question.task, carried)]
+        fit = partial(rate_answers, plan=plan, contrasts=contrasting)
+        weighed = await asyncio.to_thread(fit, self.step, own, lookup, answerer.find_doubts)
+        return add_synthetic(weighed, [question for question in synthetic if question.task.needs_query], lookup)
+
+    async def join_defaults(self, alone: Weighed, answerer: Answerer, plan: FitPlan, defaults: Defaults) -> Weighed:
+        """The fit of the best line-up, or `alone` if the default models add nothing to that."""
+        own = [prompt.task for prompt in self.prompts if prompt.task.needs_query and not prompt.task.made]
+        contest = Contest(answerer, self.verdicts, own, [prompt.task for prompt in defaults.training])
+        line_up = await asyncio.to_thread(choose_line_up, contest.questions, has_strong_start=defaults.has_strong_start)
+
+        if plan.folded and not line_up.lookup:  # it can vouch for no answer
+            plan = replace(plan, folded=replace(plan.folded, asked=0, answers=()))
+        plan = replace(plan, lookup_leads=False, weights=LINE_UP_WEIGHTS)
+        joined = await self.rate(with_line_up(answerer, line_up), plan)
+        joined = replace(joined, line_up=line_up, verdicts=_keep_single_scores(joined, alone))
+
+        chosen = joined if needs_defaults(_judge_own(joined, own), _judge_own(alone, own)) else alone
+        if len(defaults.models) < len(DEFAULTS):
+            return chosen
+        return replace(chosen, compared=await asyncio.to_thread(contest.compare, _judge_own(chosen, own)))
+
+    async def _answer_all(
+        self, prompts: Sequence[Prompt], answerer: Answerer
+    ) -> tuple[list[Answered], list[DatabaseUnreadable]]:
+        """The judged questions, and why each of the others was lost."""
+        answered: list[Answered] = []
+        losses: list[DatabaseUnreadable] = []
+        for gathered in await asyncio.to_thread(answerer.gather, [prompt.task for prompt in prompts]):
+            greedy_reply = self.sampler.recall_greedy(gathered.task)
+            try:
+                answered.append(await asyncio.to_thread(_judge, answerer, gathered, greedy_reply, self.verdicts))
+            except DatabaseUnreadable as error:
+                losses.append(error)
+        return answered, losses
 
 
-async def _answer_all(
-    prompts: Sequence[Prompt], answerer: Answerer, sampler: EvaluationSampler, verdicts: Verdicts
-) -> tuple[list[Answered], list[DatabaseUnreadable]]:
-    """The judged questions, and why each of the others was lost."""
-    answered: list[Answered] = []
-    losses: list[DatabaseUnreadable] = []
-    for gathered in await asyncio.to_thread(answerer.gather, [prompt.task for prompt in prompts]):
-        greedy_reply = sampler.recall_greedy(gathered.task)
-        try:
-            answered.append(await asyncio.to_thread(_judge, answerer, gathered, greedy_reply, verdicts))
-        except DatabaseUnreadable as error:
-            losses.append(error)
-    return answered, losses
+def _judge_own(weighed: Weighed, tasks: Sequence[SqlTask]) -> dict[str, bool]:
+    ids = {task.id for task in tasks}
+    return {verdict.task_id: verdict.both for verdict in weighed.verdicts if verdict.task_id in ids}
+
+
+def _keep_single_scores(joined: Weighed, alone: Weighed) -> tuple[HeldoutAnswer, ...]:
+    """The verdicts of `joined`. Only `alone` has judged the trained model and the look-up, each by itself."""
+    single = {verdict.task_id: verdict for verdict in alone.verdicts}
+    return tuple(
+        replace(verdict, model=own.model, lookup=own.lookup)
+        for verdict in joined.verdicts
+        if (own := single.get(verdict.task_id))
+    )
 
 
 def _should_lookup_lead(answerer: Answerer, greedy_answers: Sequence[GreedyAnswer]) -> bool:
@@ -127,7 +207,7 @@ def _judge(answerer: Answerer, gathered: Gathered, greedy_reply: Sampled | None,
         sqls.add(verified.sql)
     right = find_right(task, sqls, verdicts) if task.needs_query else set()
 
-    start = start_weights(answerer.carried.lookup_leads)
+    start = LINE_UP_WEIGHTS if answerer.carried.line_up else start_weights(answerer.carried.lookup_leads)
     signs = [list_signs(option, choice.options, start) for option in choice.options]
     return Answered(
         task=task,

@@ -18,6 +18,7 @@ from rollout.shape import ShapeUnknown, shape_of
 from rollout.tasks import TaskSet
 from trainer.evaluation.contrast_questions import count_fit_contrasts
 from trainer.evaluation.folds import ASKED_S, MOST_ASKED
+from trainer.evaluation.line_up import MOST_COMPARED
 from trainer.pacing.ending import SERVICES_S
 from trainer.sft.corpus import trace_of
 
@@ -32,6 +33,8 @@ NATIVE_SHARE, GPU_SHARE = 0.25, 0.1
 """What the engine of `quorum ask`, and one on a GPU, need of that time."""
 NATIVE_START_S, GPU_SERVICES_S = 10.0, 120.0
 """Seconds to load that engine and the look-up, and to start the services on a GPU. A GPU's figures are guesses."""
+DEFAULTS_S = 1.5
+"""Seconds in which the default models and all line-ups answer one question, on two cores."""
 LEAST_SHARE = 0.25
 """Of pipeline.minutes, what SFT gets however late it begins."""
 
@@ -74,6 +77,7 @@ def leave_minutes(whole: float, other_s: float) -> float:
 def count_other_seconds(config: TrainConfig, tasks: TaskSet, parameters: float, *, native: bool) -> float:
     """What a run needs beside the steps, from the beginning of SFT on. `native`: see `evaluates_natively`."""
     asked = min(len(tasks.heldout), config.evaluation.tasks or len(tasks.heldout)) if config.evaluation.before else 0
+    validation = asked
     if config.evaluation.lookup:
         asked += 2 * count_fit_contrasts(asked) // 3  # these need no greedy answer first
     each_s = max(QUESTION_S, fmean(len(trace_of(task, tasks).sql) for task in tasks.sft) / CHARS_S)
@@ -86,6 +90,8 @@ def count_other_seconds(config: TrainConfig, tasks: TaskSet, parameters: float, 
         end_s = SERVICES_S + on_cpu_s / config.rollout.workers
     if config.evaluation.lookup:
         end_s += ASKED_S * min(MOST_ASKED, len(tasks.train))
+    if config.evaluation.defaults:
+        end_s += DEFAULTS_S * max(min(MOST_COMPARED, validation + len(tasks.train)), validation)
     return STARTS_S + end_s
 
 

@@ -271,7 +271,7 @@ class RunRecord:
         weighed = read_weighed(self._folder.path).get(step_of(best))
         if weighed is not None and weighed.sureness:
             logger.info(weighed.sureness)
-        return added if weighed is None else " ".join(filter(None, (weighed.sentence, added)))
+        return added if weighed is None else " ".join(filter(None, (weighed.sentence, weighed.comparison, added)))
 
 
 def missing_folders(path: Path) -> list[Path]:

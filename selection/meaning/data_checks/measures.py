@@ -76,7 +76,7 @@ def doubt_missing_money(draft: Draft) -> Iterator[str]:
     if any(field.is_money or field.profile.kind == "amount" or draft.is_named(field) for field in measures):
         return
     names = (term for name in draft.pair.names.written for term in list_terms(spoken(name)))
-    if measures and not MONEY.isdisjoint(names):
+    if measures and not MONEY.isdisjoint(names) and not any(doubt_measure(draft)):
         yield f"reads no amount of money, but {measures[0].table.name}.{measures[0].name}"
 
 

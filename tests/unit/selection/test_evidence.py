@@ -54,8 +54,8 @@ def ask(tmp_path_factory):
         yield answer
 
 
-@pytest.mark.parametrize("known", [MADE, MADE + DOGS[:3]])
-def test_words_that_no_template_has_are_neither_declined_nor_doubted(known, ask):
+@pytest.mark.parametrize("known", [MADE, MADE + DOGS[:3], OWN])
+def test_words_that_a_few_known_questions_lack_are_neither_declined_nor_doubted(known, ask):
     answer = ask(UNUSUAL, BY_GENRE, known)
     assert (answer.sql, answer.trust.declined, answer.trust.reasons) == (BY_GENRE, None, ())
     assert ask(UNUSUAL, BY_GENRE, known, version=1).trust.declined == HOPELESS
@@ -102,6 +102,6 @@ def test_a_variation_of_the_users_question_answers_against_the_model(ask):
 
 
 @pytest.mark.parametrize("question", [UNUSUAL, "Break down the price by genre", "Which price has Glide?"])
-def test_a_project_without_synthetic_questions_answers_as_a_stored_one(question, ask):
-    new, stored = ask(question, BY_GENRE, OWN), ask(question, BY_GENRE, OWN, version=1)
+def test_a_project_with_many_questions_and_no_synthetic_ones_answers_as_a_stored_one(question, ask):
+    new, stored = ask(question, BY_GENRE, OWN + DOGS), ask(question, BY_GENRE, OWN + DOGS, version=1)
     assert (new.sql, new.trust, new.doubts, new.notes) == (stored.sql, stored.trust, stored.doubts, stored.notes)

@@ -1,0 +1,73 @@
+"""The default models of `quorum ask` in a run's fit (evaluation.defaults). They write for each question only once."""
+
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import ExitStack, closing, contextmanager
+from dataclasses import dataclass, field
+from functools import partial
+
+from conf.errors import QuorumError
+from conf.notice import warn_once
+from conf.schema.learner import PretrainedModel
+from conf.schema.rollout import SamplingConfig
+from conf.shipped import DEFAULTS
+from records.model_folder import model_folder, read_shipped
+from rewards.carriers import SqlTask
+from selection.prompted_sampler import PromptedSampler
+from selection.replies import Proposer, Sampled, Sampler, find_candidates
+
+Replies = dict[tuple[object, ...], Sampled]
+
+
+@dataclass(frozen=True, slots=True)
+class RememberingSampler:
+    """Asks `sampler` only for what `replies` lacks, so that every line-up of a fit gets the same replies."""
+
+    sampler: Sampler
+    replies: Replies = field(default_factory=dict)
+
+    def sample(self, tasks: Sequence[SqlTask], *, n: int, sampling: SamplingConfig) -> list[Sampled]:
+        write = partial(self.sampler.sample, n=n, sampling=sampling)
+        return self._recall(tasks, ("sample", n, sampling), write)
+
+    def search(self, tasks: Sequence[SqlTask], *, n: int, sampling: SamplingConfig) -> list[Sampled]:
+        write = partial(find_candidates, self.sampler, n=n, sampling=sampling)
+        return self._recall(tasks, ("search", n, sampling), write)
+
+    def _recall(
+        self, tasks: Sequence[SqlTask], request: tuple[object, ...], write: Callable[[list[SqlTask]], list[Sampled]]
+    ) -> list[Sampled]:
+        keys = [(task.split, task.id, task.question, *request) for task in tasks]
+        missing = {key: task for key, task in zip(keys, tasks, strict=True) if key not in self.replies}
+        if missing:
+            self.replies.update(zip(missing, write(list(missing.values())), strict=True))
+        return [self.replies[key] for key in keys]
+
+
+class DefaultModels:
+    """It keeps their replies for a whole run, and their weights only during a fit."""
+
+    def __init__(self, seed: int) -> None:
+        self._seed = seed
+        self._replies: dict[str, Replies] = {name: {} for name in DEFAULTS}
+
+    @contextmanager
+    def open(self) -> Iterator[list[Proposer]]:
+        """Yields those that can be had here, and warns of the others."""
+        with ExitStack() as opened:
+            proposers = []
+            for name in DEFAULTS:
+                try:
+                    proposers.append(self._open_model(name, opened))
+                except QuorumError as error:
+                    warn_once(f"this run cannot compare its answers with those of {name}: {error}")
+            yield proposers
+
+    def _open_model(self, name: str, opened: ExitStack) -> Proposer:
+        from rollout.native.opening import open_engine  # slow to import
+
+        folder, carried = model_folder(PretrainedModel(path=name)), read_shipped(name)
+        length = carried.prompt.max_tokens + carried.sampling.max_tokens
+        engine = opened.enter_context(closing(open_engine(folder, length=length, seed=self._seed, replies=())))
+        sampler = PromptedSampler(carried.prompt, folder, engine, is_shipped=True)
+        remembering = RememberingSampler(sampler, self._replies[name])
+        return Proposer(name=name, sampler=remembering, sampling=carried.sampling, carried=carried)
