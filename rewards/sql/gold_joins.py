@@ -162,7 +162,7 @@ def _finds_one_row(pairs: _Pairs, schema: DatabaseSchema) -> bool:
 
 def _is_own_id(place: Place, schema: DatabaseSchema) -> bool:
     """Whether only its name says that a column identifies the rows of a table without a primary key."""
-    table = next(one for one in schema.tables if fold(one.name) == place[0])
+    table = next(one for one in (*schema.tables, *schema.parts) if fold(one.name) == place[0])
     names = ("id", f"{name_stem(name_parts(table.name)[-1])}id")
     return name_stem(place[1]) in names and not any(column.primary_key for column in table.columns)
 
@@ -178,7 +178,8 @@ def _pairs_of(key: Key) -> _Pairs:
 
 def _key_of(pairs: _Pairs, schema: DatabaseSchema) -> Key:
     """The parent is the table whose primary key is joined, if there is one."""
-    columns = {(fold(table.name), fold(one.name)): one for table in schema.tables for one in table.columns}
+    tables = (*schema.tables, *schema.parts)
+    columns = {(fold(table.name), fold(one.name)): one for table in tables for one in table.columns}
     ends = sorted(pairs)
     table = ends[0][0][0]
     if {left for left, _ in ends} == {place for place, one in columns.items() if place[0] == table and one.primary_key}:

@@ -11,7 +11,7 @@ from collections.abc import Callable, Iterator, Sequence
 from pathlib import Path
 
 from rewards.tables.folders import DATABASE_SUFFIXES, TABLE_SUFFIXES, UNWRITABLE, is_hidden, is_table_name
-from rewards.tables.header import is_value
+from rewards.tables.header import count_filled, find_header, is_value
 from rewards.tables.limits import MAX_TABLES, FileUnreadable
 from rewards.tables.packed import PACKINGS, strip_packing
 from rewards.tables.text import find_marked_encoding
@@ -51,7 +51,7 @@ def strip_endings(name: str) -> str:
 
 
 def begins_like_table(head: bytes) -> bool:
-    """Whether the first bytes of a file are short names and rows of as many cells, and so neither prose nor SQL.
+    """Whether the first bytes of a file are a header and rows of as many cells, and so neither prose nor SQL.
 
     >>> begins_like_table(b"id|name\\n1|Ann\\n"), begins_like_table(b"Dear user, hello.\\nSales, by day.\\n")
     (True, False)
@@ -60,12 +60,13 @@ def begins_like_table(head: bytes) -> bool:
     lines = lines[:-1] if len(head) == HEAD_BYTES else lines
     for separator in "\t;|,":
         try:
-            rows = [row for row in csv.reader(lines, delimiter=separator) if row]
+            rows = list(enumerate(csv.reader(lines, delimiter=separator), start=1))
         except csv.Error:
             continue
-        if not rows or sum(bool(name.strip()) for name in rows[0]) < 2 or _is_prose(rows):
+        below = [cells for _, cells in rows[find_header(rows) or 0 :] if count_filled(cells)]
+        if not below or count_filled(below[0]) < 2 or _is_prose(below):
             continue
-        if 10 * sum(len(row) == len(rows[0]) for row in rows) >= 9 * len(rows):
+        if 10 * sum(len(cells) == len(below[0]) for cells in below) >= 9 * len(below):
             return True
     return False
 

@@ -14,6 +14,7 @@ from rewards.instances.small import SmallDatabases
 from rewards.sql.dialect import dialect_named
 from rewards.sql.duckdb.files import opened
 from rewards.sql.files import describe_absence, engine_of, is_table_set
+from rewards.sql.gold_joins import seen_keys
 
 DUCKDB = dialect_named("duckdb")
 CUSTOMERS = "id,name,city\n1,Alder,Leeds\n2,Birch,Cork\n"
@@ -128,6 +129,12 @@ def test_a_small_database_for_a_part_has_its_whole(write):
     assert [table.name for table in small.tables] == ["sales"]
 
 
+def test_a_gold_query_may_join_a_part(write):
+    schema = DUCKDB.schema(write({"customers.csv": CUSTOMERS, "orders_1.csv": ORDERS, "orders_2.csv": LATER_ORDERS}))
+    [key] = seen_keys(["SELECT 1 FROM orders_2 AS o JOIN customers AS c ON o.customer_id = c.id"], schema, DUCKDB)
+    assert key.equalities == {frozenset({("orders_2", "customer_id"), ("customers", "id")})}
+
+
 def test_files_that_share_no_word_are_named_after_their_folder(write):
     files = {f"{name}.csv": f"day,open,close\n2024-03-01,{n},2.5\n" for n, name in enumerate(("ABC", "KLM", "XYZ"))}
     assert rows(write(files), "SELECT open FROM shop WHERE file_part = 'KLM'") == [(1,)]
@@ -230,6 +237,7 @@ def test_hives_partitions_become_columns(write, tmp_path):
         {"customers.csv.gz": gzip.compress(CUSTOMERS.encode()), "orders.tsv.gz": gzip.compress(ORDERS.encode())},
         {"customers.txt": CUSTOMERS, "orders.txt": ORDERS.replace(",", "|"), "about.txt": "Hello, all.\nBye, all.\n"},
         {"customers.csv": CUSTOMERS, "orders.csv": ORDERS, "refunds.csv": "", "visits.csv": "\r\n"},
+        {"customers.txt": f"Our customers\n\n{CUSTOMERS}  \n", "orders.txt": f"sep=,\n{ORDERS}"},
         {"customers/data.csv": CUSTOMERS, "orders/data.csv": ORDERS},
         {"customers.csv": CUSTOMERS, "orders.csv": ORDERS, "orders.csv.gz": b"", "notes.txt": "a,b\n1,2\n"},
     ],
