@@ -23,6 +23,7 @@ from rewards.sql.probe import Probe
 from rewards.sql.profile.tables import profile_column
 from rewards.sql.query import Query
 from rewards.sql.reader import Reader
+from rewards.sql.repair import repair_query
 from rewards.sql.table_sets import list_database_files, list_tables
 from rewards.tables import folders, layout
 from rollout.short.learned import read_graph
@@ -84,17 +85,17 @@ def test_each_file_is_a_table_with_its_own_settings_and_inferred_keys(farm, kind
     [
         ("01234,Ash\n90210,Bel", "Al,90210\nBo,90210", ("Bel", "Bel")),
         ("1234,Ash\n90210,Bel", "Al,01234\nBo,90210\nCy,90210", ("Ash", "Bel", "Bel")),
-        ("N1 9GU,Ash\n90210,Bel", "Al,90210\nBo,90210", None),  # this join would fail
+        ("N1 9GU,Ash\n90210,Bel", "Al,90210\nBo,90210", ("Bel", "Bel")),  # this join needs the repair's cast
     ],
 )
 def test_a_key_may_be_a_text_in_one_file_and_a_number_in_another(tmp_path, pool, zips, people, towns):
     (tmp_path / "zips.csv").write_text(f"zip_code,town\n{zips}\n")
     (tmp_path / "people.csv").write_text(f"name,zip_code\n{people}\n")
     keys = read_keys(str(tmp_path), DUCKDB)
-    assert [(key.child, key.parent) for key in keys] == ([("people", "zips")] if towns else [])
-    if towns:
-        joined = "SELECT town FROM people JOIN zips ON people.zip_code = zips.zip_code ORDER BY name"
-        assert read(tmp_path, joined, pool) == tuple((town,) for town in towns)
+    assert [(key.child, key.parent) for key in keys] == [("people", "zips")]
+    joined = "SELECT town FROM people JOIN zips ON people.zip_code = zips.zip_code ORDER BY name"
+    query = Query(database=str(tmp_path), sql=joined, budget=BudgetConfig(), dialect="duckdb")
+    assert repair_query(query, pool).execution.rows == tuple((town,) for town in towns)
 
 
 def test_a_changed_or_renamed_file_is_read_again(farm, pool):
