@@ -4,7 +4,7 @@ from dataclasses import dataclass
 from functools import cached_property
 
 from rewards.sql.set_keys.columns import Sampled
-from rewards.sql.set_keys.names import Fit, fit_words
+from rewards.sql.set_keys.names import Fit, ends_with, fit_words
 
 
 @dataclass(frozen=True, eq=False)
@@ -15,12 +15,12 @@ class Candidate:
     @cached_property
     def table_fit(self) -> Fit:
         """How well the child names the parent's table: owner_id does for owners.id, and team_name for teams.name."""
-        child, parent = self.child, self.parent
-        fit = fit_words(child.name.subject, (*parent.table_subject, *parent.name.subject))
-        fit = fit if fit == Fit.WHOLE and parent.name.subject else Fit.NONE
+        subject, parent = self.child.name.subject, self.parent
+        if parent.name.subject and ends_with(subject, (*parent.table_subject, *parent.name.subject)):
+            return self._limit(Fit.WHOLE)
         if parent.identifies or parent.kind == "text":
-            fit = max(fit, fit_words(child.name.subject, parent.table_subject))
-        return self._limit(fit)
+            return self._limit(fit_words(subject, parent.table_subject))
+        return Fit.NONE
 
     @cached_property
     def column_fit(self) -> Fit:

@@ -4,6 +4,7 @@ import math
 import re
 from collections.abc import Container, Iterator, Sequence
 from dataclasses import dataclass
+from functools import cached_property
 from itertools import pairwise
 from typing import Literal
 
@@ -66,7 +67,7 @@ class Sampled:
     def is_nearly_unique(self) -> bool:
         return self.distinct > self.repeats and are_few(self.repeats, self.filled)
 
-    @property
+    @cached_property
     def own_fit(self) -> Fit:
         """How well it is named for its own table. A bare `id` is."""
         if not self.name.subject:
@@ -75,7 +76,7 @@ class Sampled:
         has_role = len("".join(self.name.subject)) > len("".join(self.table_subject))
         return Fit.FAINT if fit == Fit.WHOLE and has_role else fit
 
-    @property
+    @cached_property
     def identifies(self) -> bool:
         """Whether its place or its name says that it stands for its table's rows."""
         return self.is_first or (self.own_fit >= Fit.CLOSE and bool(self.name.mark))

@@ -5,13 +5,13 @@ from itertools import combinations, islice
 
 from rewards.sql.set_keys.columns import FEW, SAMPLED_ROWS, Sampled
 from rewards.sql.set_keys.findings import Finding
-from rewards.sql.set_keys.links import Linker, Pair, to_finding
+from rewards.sql.set_keys.links import COUNTED_ROWS, Linker, Pair, to_finding
 from rewards.sql.set_keys.names import Fit, fit_words
 
 LEADING = 6
 """A key is sought among so many first columns of the parent, and those that name a row's file."""
 WIDEST = 4
-MOST_PARENTS = 8
+MOST_PARENTS = 4
 """Tables in which one table's columns are looked up."""
 
 
@@ -57,11 +57,17 @@ def _find_unique_pairs(
     for width in range(2, WIDEST + 1):
         for pairs in combinations(shared.items(), width):
             columns = [other for _, other in pairs]
-            if _look_like_key(columns, parent):
-                rows, repeats, _ = linker.count_repeats(columns, SAMPLED_ROWS)
-                if repeats <= FEW * rows:
-                    return pairs
+            if _look_like_key(columns, parent) and _are_nearly_unique(columns, parent, linker):
+                return pairs
     return ()
+
+
+def _are_nearly_unique(columns: Sequence[Sampled], parent: Sequence[Sampled], linker: Linker) -> bool:
+    """Beside a table's own id, repeats are further events, and no slips."""
+    most_share = 0 if parent[0].is_own_id and parent[0] not in columns else FEW
+    # Most repeats show in the first rows, which spares the longer count.
+    counts = (linker.count_repeats(columns, first) for first in (SAMPLED_ROWS, COUNTED_ROWS))
+    return all(repeats <= most_share * rows for rows, repeats, _ in counts)
 
 
 def _look_like_key(columns: Sequence[Sampled], parent: Sequence[Sampled]) -> bool:

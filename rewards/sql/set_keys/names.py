@@ -97,15 +97,20 @@ def fit_words(own: Words, other: Words) -> Fit:
     """
     if not own or not other:
         return Fit.NONE
-    ends = [own[start:] for start in range(len(own))]
-    if any("".join(end) == "".join(other) for end in ends):
+    if ends_with(own, other):
         return Fit.WHOLE
-    if any(_are_alike(end, other) for end in ends):
+    if any(_are_alike(own[start:], other) for start in range(len(own))):
         return Fit.CLOSE
     if any(_are_alike(own, other[start:]) for start in range(1, len(other))):
         return Fit.CLOSE
     is_initial = len(own[-1]) < SHORTEST and other[-1].startswith(own[-1])
     return Fit.FAINT if is_initial or any(_are_alike((word,), (its,)) for word in own for its in other) else Fit.NONE
+
+
+def ends_with(own: Words, other: Words) -> bool:
+    """Whether some last words have just the letters of the others."""
+    letters = "".join(other)
+    return any("".join(own[start:]) == letters for start in range(len(own)))
 
 
 def _are_alike(first: Words, second: Words) -> bool:

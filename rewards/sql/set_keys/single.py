@@ -52,11 +52,11 @@ def _is_worth_a_look(candidate: Candidate, held: set[str] | None, judge: Judge) 
         return False
     if candidate.fit >= Fit.CLOSE:
         return True
-    if not shares_values or child.kind == "date":
+    if not shares_values or child.kind == "date" or (child.is_running and parent.is_running):
         return False
     if child.kind == "text" or parent.density < 1 or min(map(len, parent.examples)) > 2:
         return True
-    has_hint = candidate.fit == Fit.FAINT or child.table is parent.table
+    has_hint = candidate.fit == Fit.FAINT or (child.table is parent.table and child.filled < parent.filled)
     return bool(child.name.mark) and (has_hint or judge.spans(candidate))
 
 

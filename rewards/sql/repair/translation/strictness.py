@@ -8,7 +8,7 @@ from conf.reading import reads_as_earlier
 from rewards.carriers import Execution
 from rewards.sql.repair.text import function_name
 from rewards.sql.repair.translation.editor import Editor
-from rewards.sql.repair.translation.trees import find_user, is_calculated_with, list_compared
+from rewards.sql.repair.translation.trees import find_user, is_calculated_with, list_compared, only_result
 
 _TRUTH = {"0": "FALSE", "1": "TRUE"}
 _CONDITIONS = (exp.Predicate, exp.Connector, exp.Not)
@@ -43,11 +43,14 @@ def join_text_and_number(node: exp.Expr, editor: Editor) -> None:
     """One word among the ids of a file makes texts of them all. DuckDB's join fails at that word, which in SQLite
     finds no partner.
     """
-    if not isinstance(node, exp.EQ) or editor.dialect.name != "duckdb" or not editor.failed or reads_as_earlier():
+    if not isinstance(node, exp.EQ | exp.In) or editor.dialect.name != "duckdb" or not editor.failed:
         return
-    if not (isinstance(node.left, exp.Column) and isinstance(node.right, exp.Column)):
+    left, right = node.this, node.args.get("query") or node.expression
+    if isinstance(right, exp.Subquery):
+        right = only_result(right)
+    if reads_as_earlier() or not (isinstance(left, exp.Column) and isinstance(right, exp.Column)):
         return
-    for text, number in ((node.left, node.right), (node.right, node.left)):
+    for text, number in ((left, right), (right, left)):
         span = editor.locate(text)
         is_mixed = editor.find_type(text) == "VARCHAR" and editor.content(number).kind == "number"
         if span and is_mixed and editor.read(span) == editor.written(span):

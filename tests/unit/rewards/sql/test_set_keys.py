@@ -139,6 +139,8 @@ def test_a_table_refers_to_itself(write):
         ({name.replace(":", "_202405011230:"): rows for name, rows in SHOP.items()}, CORK.format("_202405011230"), 16),
         ({name.replace(":", "_rows:"): rows for name, rows in SHOP.items()}, CORK.format("_rows"), 16),
         (GUEST, CORK.format(""), 16),
+        (GUEST, "SELECT sum(total) FROM orders WHERE customer_id IN (SELECT id FROM customers WHERE id % 2 = 0)", 16),
+        (GUEST, "SELECT count(*) FROM customers WHERE id IN (SELECT customer_id FROM orders WHERE total < 7)", 1),
         (GUEST, "SELECT sum(total) FROM orders JOIN customers ON customer_id = customers.id WHERE city = 'Cork'", 16),
         (CUSTOMERS | {"orders: id customer_id total": [*ORDERS, (15, 0, 1), (16, 0, 1)]}, CORK.format(""), 16),
         (CUSTOMERS | {"orders: id customer_id total": [(n, f"{to}.0", t) for n, to, t in ORDERS]}, CORK.format(""), 16),
