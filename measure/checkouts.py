@@ -8,6 +8,7 @@ the peak of all processes of a run.
 rank 8 on bfloat16 weights, with one group of 8 completions a step, which is what fits into 24 GiB with older code.
 
 `--measures finer_small` times the GRPO of that recipe on the demo databases. It needs no `--data`.
+`--measures sft_start` times a whole run of `quorum sft` with one step and empty caches.
 """
 
 import argparse
@@ -15,6 +16,7 @@ import json
 import os
 import statistics
 import sys
+import time
 from collections.abc import Callable, Sequence
 from dataclasses import asdict, dataclass
 from functools import partial
@@ -52,7 +54,7 @@ FINER_SMALL = (
 @dataclass(frozen=True, kw_only=True, slots=True)
 class Speed:
     per_second: float
-    """Completions of GRPO, examples of SFT, or candidates of the benchmark."""
+    """Completions of GRPO, examples of SFT, runs of one SFT step, or candidates of the benchmark."""
     peak_gib: float | None = None
 
 
@@ -77,7 +79,7 @@ class Side:
     def train(self, module: str, *settings: str, recipe: Sequence[str] = RECIPE) -> list[dict[str, float]]:
         """The rows of metrics of a run of the recipe."""
         place = (f"run.dir={quoted(str(self.folder.parent))}", f"run.name={self.folder.name}")
-        self.run(module, *recipe, *place, *settings)
+        self.run(module, *recipe, *place, *self.given.settings, *settings)
         return list(read_rows(self.folder / METRICS))
 
 
@@ -109,6 +111,13 @@ def sft(side: Side) -> Speed:
     return Speed(per_second=size * (last["step"] - first["step"]) / seconds, peak_gib=_peak(rows))
 
 
+def sft_start(side: Side) -> Speed:
+    cache = quoted(str(side.folder.with_suffix(".cache")))
+    began = time.monotonic()
+    rows = side.train("trainer.sft", "sft.epochs=null", "sft.steps=1", "sft.evaluate=false", f"sft.cache={cache}")
+    return Speed(per_second=1 / (time.monotonic() - began), peak_gib=_peak(rows))
+
+
 def candidates(side: Side) -> Speed:
     count, n = side.given.questions, 30
     dtype = "auto" if side.checkout == ROOT else "float32"
@@ -135,6 +144,7 @@ MEASURES: dict[str, Callable[[Side], Speed]] = {
     "grpo": grpo,
     **{name: partial(grpo, more=settings) for name, settings in VARIANTS.items()},
     "sft": sft,
+    "sft_start": sft_start,
     "candidates": candidates,
     "adapters": adapters,
     "finer_small": finer_small,
@@ -184,6 +194,7 @@ def _arguments() -> argparse.Namespace:
     parser.add_argument("--measures", nargs="+", choices=MEASURES, default=["grpo", *VARIANTS, "sft", "candidates"])
     parser.add_argument("--steps", type=int, default=8, help="counted steps of a training (default: 8)")
     parser.add_argument("--questions", type=int, default=48, help="questions of the benchmark (default: 48)")
+    parser.add_argument("--settings", nargs="+", default=[], help="further settings of every training")
     parser.add_argument("--rounds", type=int, default=1)
     given = parser.parse_args()
     given.measures = [name for name in MEASURES if name in given.measures]

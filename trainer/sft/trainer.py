@@ -65,6 +65,8 @@ Evaluate = Callable[[int], Evaluated]
 class PackedTrainer(SFTTrainer):
     """Trains `policy`, whose language model is the trainer's model."""
 
+    optimizer_cls_and_kwargs: tuple[type[torch.optim.Optimizer], dict[str, Any]] | None
+
     def __init__(
         self,
         *,

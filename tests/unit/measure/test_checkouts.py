@@ -25,7 +25,7 @@ def test_the_sides_take_turns_and_the_first_step_is_not_counted(tmp_path, monkey
 
     monkeypatch.setattr(checkouts, "run_process", run_process)
     given = Namespace(other=tmp_path / "old", output=tmp_path, model="m", data="d", steps=2, rounds=1)
-    given.measures = ["grpo", "all_weights"]
+    given.measures, given.settings = ["grpo", "all_weights"], []
     lines = checkouts.table(checkouts.compare(given))
     assert started == [("grpo-other-0", False), ("grpo-this-0", False), ("all_weights-this-0", True)]
     assert lines[1].split() == ["grpo", "8.00", "32.00", "4.00", "8.0", "2.0"]
