@@ -4,6 +4,7 @@ import shlex
 from collections import Counter
 from collections.abc import Iterator
 
+from conf.shipped import FEW_QUESTIONS
 from conf.terminal import visible
 from operate.new.project import GROWN, HELDOUT, LEFT_OUT, TRAIN, Project
 from operate.new.questions import Questions
@@ -54,14 +55,14 @@ def describe_questions(project: Project, found: Questions, train: int, heldout: 
         yield f"{project.folder / GROWN}: {_count(made, 'synthetic question')} to fill the gaps in yours"
 
 
-def describe_next(project: Project, found: Questions, train: int, question: str) -> Iterator[str]:
+def describe_next(project: Project, found: Questions, train: int, question: str, experiment: str) -> Iterator[str]:
     """Advice for questions that are too few or made, and the three commands. `train` includes the made ones."""
     folder = project.folder
     own = sum(not one.task.made for one in found.usable)
     yield f"{GAINS[max(least for least in GAINS if least <= own)]} (docs/results.md).\n"
     if found.file is None:
         yield f"A score on synthetic questions says little about real ones: put your own into {folder / HELDOUT}.\n"
-    elif train < FEW:
+    elif train < FEW and experiment not in FEW_QUESTIONS.values():  # those are meant for few
         lack = f"{_count(train, 'question')} to train on is little"
         files = (f"questions={folder / TRAIN}", f"heldout=[{folder / HELDOUT}]", f"output={folder / 'grown'}")
         yield f"{lack}. This adds synthetic questions, and trains on all:"

@@ -114,7 +114,8 @@ def _fill(project: Project, file: Path | None, columns: Mapping[str, str], progr
     if config.evaluation.lookup:
         own_train, own_heldout = (sum(not one.task.made for one in part) for part in (train, heldout))
         yield describe_sureness(own_train, own_heldout, config.evaluation.sure)
-    yield from ("", *describe_next(project, found, len(train) + len(made), heldout[0].task.question))
+    experiment, question = project.name_experiment(recipe), heldout[0].task.question
+    yield from ("", *describe_next(project, found, len(train) + len(made), question, experiment))
 
 
 def _choose_start(

@@ -54,7 +54,7 @@ def test_a_project_trains_from_any_folder_and_after_a_move(new, tmp_path, monkey
         part in said
         for part in (
             "grown.jsonl: 12 synthetic questions",
-            "training a project has not paid",
+            "With so few questions, expect about the accuracy of `quorum ask --db`",
             "Time: ",
             "Memory: about ",
             "Precision: 3 validation questions",
@@ -73,6 +73,7 @@ def test_a_project_trains_from_any_folder_and_after_a_move(new, tmp_path, monkey
     line = read_command_line(["config=moved/my shop/quorum.yaml"], "train")
     config = absolute(TrainingCommand("trainer").configure(line, tmp_path), tmp_path)
     assert (config.run.dir, config.run.name, config.checkpoint.best) == (f"{moved}/my shop/runs", "my-shop", True)
+    assert config.evaluation.defaults
     assert Path(config.model.path).resolve() == moved / "model"
     tasks = load_tasks(config.data)
     assert (len(tasks.train), len(tasks.heldout), tasks.dropped) == (17, 3, ())
@@ -229,7 +230,7 @@ def test_without_questions_some_are_made(new):  # noqa: F811
     assert all(line["source"].startswith("template: ") and line["database"] == "../dogs.sqlite" for line in lines)
     assert "A score on synthetic questions says little about real ones" in said
     assert "so none will be called sure" in said
-    assert "With few or no questions of your own, training a project has not paid" in said
+    assert "nothing can show a gain: the project will answer as `quorum ask --db` does" in said
 
 
 def test_a_model_that_cannot_be_trained_here_gets_its_project_and_a_warning(new):  # noqa: F811

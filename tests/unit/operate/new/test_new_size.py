@@ -65,10 +65,19 @@ def new(tmp_path, monkeypatch, capsys):
 
 def test_a_quick_machine_gets_the_larger_start_in_a_quarter_of_an_hour(new):
     config, said = new(QUICK)
-    assert (config.model.path, config.model.starter, config.pipeline.minutes) == (LARGE_BASE, "smollm2_360m", 14)
+    assert (config.model.path, config.model.starter, config.pipeline.minutes) == (LARGE_BASE, "smollm2_360m_grpo", 14)
     assert (config.prompt.language, Path(config.data.grown).name) == ("short", "grown.jsonl")
     assert f"Chosen: {LARGER_START}," in said
     assert f"Starting model: 14 minutes give all steps of SFT from {LARGER_START}, and up to" in said
+
+
+@pytest.mark.parametrize(("count", "rate", "kl"), [(18, 1.5e-4, 0.04), (340, 6e-4, 0.0)])
+def test_few_questions_move_a_default_model_little(new, count, rate, kl):
+    lines = (f"How many are older than {age}?,SELECT count(*) FROM dog WHERE age > {age}," for age in range(count))
+    Path("asked.csv").write_text("\n".join(["question,sql,answer", *lines]))
+    config, said = new(QUICK, "--model", LARGER_START)
+    assert (config.sft.learning_rate, config.algo.kl.coefficient, config.evaluation.defaults) == (rate, kl, True)
+    assert "quorum data grow" not in said
 
 
 def test_a_slow_machine_gets_it_in_the_hour_that_it_is_told_of(new):

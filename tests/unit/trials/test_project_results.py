@@ -1,0 +1,12 @@
+"""The figures of the trial that compares projects with no training."""
+
+from trials.projects.results import Result, Side, add_result, read_results, tabulate
+
+
+def test_projects_of_one_size_are_counted_together(tmp_path):
+    file = tmp_path / "results.jsonl"
+    for database, project, default, seconds in (("dogs", "RRrw", "RW-R", 1.0), ("cats", "rW", "wW", 4.0)):
+        sides = {"project": Side(verdicts=project, seconds=seconds), "default": Side(verdicts=default, seconds=1.0)}
+        add_result(file, Result(database=database, size="30", minutes=None, **sides))
+    *_, together = tabulate(read_results(file))
+    assert together == ["30", "together", "6", "4", "2", "3", "1", "50 %", "50 %", "0 % and 33 %", "2.00"]

@@ -1,0 +1,1 @@
+"""Trained projects beside the untrained default, on questions that people wrote."""
