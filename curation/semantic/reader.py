@@ -8,19 +8,21 @@ import yaml
 from conf.errors import QuorumError, first_line
 from curation.semantic.checks import faults
 from rewards.sql.dialect import Dialect
-from rewards.sql.glossary import glossary_faults, read_parts
+from rewards.sql.glossary import Stated, glossary_faults, read_parts
 from rewards.sql.schema import DatabaseSchema
 from rollout.semantic.model import SemanticModel
 
 
 def read_edited(file: Path, schema: DatabaseSchema, dialect: Dialect) -> SemanticModel:
-    """Raises QuorumError if the file is no model, or does not fit the schema."""
+    """Without the joins that the file has removed. Raises QuorumError if the file is no model, or does not fit the schema."""
     try:
-        model = SemanticModel.model_validate(read_parts(file))
+        parts = read_parts(file)
+        removed = {join.equalities for join in Stated(not_joins=parts.pop("not_joins", ())).not_joins}
+        model = SemanticModel.model_validate(parts)
     except yaml.YAMLError as error:
         raise QuorumError(f"edited={file} is no YAML of format=quorum: {' '.join(str(error).split())}") from error
     except (OSError, ValueError) as error:
         raise QuorumError(f"edited={file}: {first_line(error, otherwise='it cannot be read')}") from error
     if fault := next(chain(faults(model, schema), glossary_faults(model.glossary, schema, dialect)), None):
         raise QuorumError(f"edited={file}: {fault}")
-    return model
+    return model.model_copy(update={"joins": tuple(join for join in model.joins if join.equalities not in removed)})

@@ -123,3 +123,11 @@ def test_sidemantic_answers_a_question_with_the_cubes(tmp_path: Path) -> None:
     sql = read_by(COMPILE, written(database, format="cube"))
     with duckdb.connect(database, read_only=True) as connection:
         assert [row for row in connection.execute(sql).fetchall() if row[1]] == [(2.5, 15)]
+
+
+def test_a_removed_join_is_not_exported(tmp_path: Path) -> None:
+    database = shop(tmp_path, "sqlite")
+    model = yaml.safe_load((file := written(database)).read_text())
+    removed, *kept = model["joins"]
+    file.write_text(yaml.safe_dump(model | {"not_joins": [removed]}))
+    assert yaml.safe_load(written(database, "again.yaml", edited=str(file)).read_text())["joins"] == kept
