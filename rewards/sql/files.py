@@ -18,7 +18,7 @@ from conf.reading import EARLIER_READING, Reading, current_reading, reads_as_ear
 from conf.server_address import SERVERS
 from rewards.sql.schema import DatabaseUnreadable
 from rewards.sql.scripts.packed import FileUnfit, find_compression, measure_unpacked
-from rewards.sql.scripts.recognise import find_engine, read_head
+from rewards.sql.scripts.recognise import decode_head, find_engine, read_head
 from rewards.sql.scripts.rows import is_row_script
 from rewards.tables.folders import (
     ARCHIVE_SUFFIXES,
@@ -114,7 +114,8 @@ def _holds_table(path: str, stamp: Stamp) -> bool:
 
 
 def _begins_like_table(file: IO[bytes], name: str) -> bool:
-    return begins_like_table(read_packed_head(file, name, HEAD_BYTES))
+    head = read_packed_head(file, name, HEAD_BYTES)
+    return begins_like_table(head) and find_engine(decode_head(head)) is None  # a script's rows may look like a table
 
 
 def is_table_set(database: str | Path) -> bool:

@@ -20,7 +20,7 @@ _WORD = re.compile(r"[A-Z]{2,}|[A-Z]?[^\W\d_A-Z]+|[A-Z]|\d+")
 _MONTHS = frozenset(month[:size] for month in MONTHS for size in (3, 4, len(month)))
 _COUNTED = frozenset("q h w m y fy week wk month year day part chunk batch page shard".split())
 """What stands before the number of a part."""
-_SHARD = re.compile(r"(?i)part[-_.](?:[mr]-)?\d.*|\d{4,}_(?:part_)?\d\d?(?:\D.*)?|[0-9a-f]{8}-?[0-9a-f-]{24,}.*")
+_SHARD = re.compile(r"(?i)part[-_.](?:[mr]-)?\d.*|0\d{3,}_(?:part_)?\d\d?(?:\D.*)?|[0-9a-f]{8}-?[0-9a-f-]{24,}.*")
 _NAMELESS = frozenset(("data", "part"))
 _PARTITION = re.compile("([^=]+)=(.*)")
 _NO_VALUE = "__HIVE_DEFAULT_PARTITION__"

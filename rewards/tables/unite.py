@@ -68,7 +68,8 @@ def unite_parts(connect: Connect, whole: Whole, name: str, load_as_written: Load
             rows = " AND ".join(f"{column} IS NOT DISTINCT FROM {value}" for column, value in own.items())
         with connect() as connection:
             _insert(connection, name, part, columns, list(own.values()), load_as_written)
-            _leave_view(connection, name, part, by_key, rows if tells_apart or "rowid" not in keys else None)
+            if whole.hides_parts:
+                _leave_view(connection, name, part, by_key, rows if tells_apart or "rowid" not in keys else None)
         first_row += part.rows
     return list(_describe(whole, name, by_key, added))
 

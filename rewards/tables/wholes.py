@@ -4,6 +4,7 @@ The same columns are not enough: two code lists have them too, and so do a file 
 a year or a counter are strong evidence. Names that differ in words count only if nothing speaks for separate things.
 """
 
+import os
 import re
 from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
 from dataclasses import dataclass
@@ -18,6 +19,7 @@ _REPEATED_ROWS, _REPEATED_IDS = 0.8, 0.5
 _LEAST_COPIED = 3
 _LEAST_UNNAMED = 3
 """Fewest files, and columns, of a whole whose parts share no word."""
+_MOST_OFFERED = 8
 _LABELS = re.compile("(?i)name|label|title|desc|code")
 NO_HEADER = re.compile(r"column\d+")
 
@@ -53,6 +55,8 @@ class Whole:
     parts: Sequence[Part]
     labels: Sequence[str] = ()
     """What the name of each file says about its rows; none for shards."""
+    hides_parts: bool = True
+    """False where the files may as well be separate things, such as population.csv and area.csv."""
 
 
 Sketch = Callable[[Part, Sequence[str]], Sequence[int]]
@@ -64,6 +68,8 @@ def find_wholes(parts: Sequence[Part], sketch: Sketch) -> list[Whole]:
     shards = _group((part for part in parts if part.file.is_shard), lambda part: part.file.pattern)
     wholes = [Whole(name=own[0].file.folder, parts=own) for group in shards for own in _split_unlike(group)]
     named = [part for part in parts if not part.file.is_shard]
+    beside = {os.path.dirname(part.file.path) for part in named}
+    wholes = [whole for whole in wholes if len(whole.parts) > 1 or _needs_name(whole, beside)]
     patterns = {part.file.table: part.file.pattern for part in named}
     for group in group_by_columns(named):
         if len({patterns[part.file.table] for part in group}) > 1 and (whole := _unite_by_words(group, parts, sketch)):
@@ -72,6 +78,12 @@ def find_wholes(parts: Sequence[Part], sketch: Sketch) -> list[Whole]:
     for group in _group((part for part in named if part.file.table not in united), lambda part: part.file.pattern):
         wholes += _unite_by_labels(group, sketch)
     return wholes
+
+
+def _needs_name(whole: Whole, beside: set[str]) -> bool:
+    """Whether a single shard stands for its folder. `beside` are the folders with other tables."""
+    file = whole.parts[0].file
+    return file.table.lower() != whole.name.lower() and os.path.dirname(file.path) not in beside
 
 
 def group_by_columns(parts: Iterable[Part]) -> list[list[Part]]:
@@ -99,8 +111,6 @@ def _unite_by_labels(parts: Sequence[Part], sketch: Sketch) -> Iterator[Whole]:
     is_dated = all(YEAR.search(label) or not label.isdigit() for label in labels)
     for group in _split_unlike(parts) if is_dated else group_by_columns(parts):
         if len(group) == 1:
-            if group[0].file.partition:
-                yield Whole(name=group[0].file.table, parts=group)
             continue
         is_partitioned = any(part.file.partition for part in group)
         is_listed = not is_dated and _has_only_texts(group[0]) and _number_own_rows(group, sketch)
@@ -126,7 +136,9 @@ def _unite_by_words(group: Sequence[Part], everything: Sequence[Part], sketch: S
     is_list = _has_only_texts(group[0]) or bool(_LABELS.search(columns[1]))
     if is_list and (len(columns) == 2 or _number_own_rows(group, sketch)):
         return None
-    return None if _repeat_rows(group, sketch) else Whole(name=name, parts=group, labels=labels)
+    if _repeat_rows(group, sketch):
+        return None
+    return Whole(name=name, parts=group, labels=labels, hides_parts=bool(shared) or len(group) > _MOST_OFFERED)
 
 
 def _name_things(labels: Sequence[str], everything: Sequence[Part]) -> bool:

@@ -40,7 +40,7 @@ from rewards.tables.limits import FileUnreadable, check_size, settings_file
 
 READ_MIB = 512
 """Memory of a connection that reads a schema, and of one that loads a table, MiB."""
-READER_VERSION = 6
+READER_VERSION = 7
 """Raise it when rewards/tables reads a file in another way, so that tables are loaded again."""
 _SET_ENDING = re.compile(f"(?i)(?<=.)({'|'.join(map(re.escape, (*ARCHIVE_SUFFIXES, *TABLE_SUFFIXES)))})$")
 

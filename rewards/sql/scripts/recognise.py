@@ -72,7 +72,10 @@ class Head:
 
 def read_head(path: str) -> Head:
     """Raises FileUnfit and OSError."""
-    raw = next(read_chunks(path), b"")
+    return decode_head(next(read_chunks(path), b""))
+
+
+def decode_head(raw: bytes) -> Head:
     encoding = find_marked_encoding(raw) or "utf-8"
     text = raw.decode(encoding, errors="replace")
     return Head(text=text, wide=None if encoding.startswith("utf-8") else encoding, stray=_find_stray(text))

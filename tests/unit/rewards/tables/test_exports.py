@@ -108,6 +108,7 @@ def test_years_are_one_table_and_keep_their_names(write, caplog):
         (["Sales_April_2019.csv", "Sales_May_2019.csv"], "Sales", ["April_2019", "May_2019"]),
         (["202004-trips.csv", "202005-trips.csv"], "trips", [202004, 202005]),
         (["sales_2023_q4.csv", "sales_2024_q1.csv"], "sales", ["2023_q4", "2024_q1"]),
+        (["2023_01_sales.csv", "2023_02_sales.csv"], "sales", ["2023_01", "2023_02"]),
         (["2022/sales.csv", "2023/sales.csv"], "sales", [2022, 2023]),
         (["sales/2022.csv", "sales/2023.csv"], "sales", [2022, 2023]),
         (["sales_north.csv", "sales_south.csv"], "sales", ["north", "south"]),
@@ -137,7 +138,9 @@ def test_a_gold_query_may_join_a_part(write):
 
 def test_files_that_share_no_word_are_named_after_their_folder(write):
     files = {f"{name}.csv": f"day,open,close\n2024-03-01,{n},2.5\n" for n, name in enumerate(("ABC", "KLM", "XYZ"))}
-    assert rows(write(files), "SELECT open FROM shop WHERE file_part = 'KLM'") == [(1,)]
+    shop = write(files)
+    assert rows(shop, "SELECT open FROM shop WHERE file_part = 'KLM'") == [(1,)]
+    assert set(offered(shop)) == {"shop", "ABC", "KLM", "XYZ"}
 
 
 @pytest.mark.parametrize(
@@ -238,6 +241,8 @@ def test_hives_partitions_become_columns(write, tmp_path):
         {"customers.txt": CUSTOMERS, "orders.txt": ORDERS.replace(",", "|"), "about.txt": "Hello, all.\nBye, all.\n"},
         {"customers.csv": CUSTOMERS, "orders.csv": ORDERS, "refunds.csv": "", "visits.csv": "\r\n"},
         {"customers.txt": f"Our customers\n\n{CUSTOMERS}  \n", "orders.txt": f"sep=,\n{ORDERS}"},
+        {"customers.csv/customers.csv": CUSTOMERS, "orders.csv/orders.csv": ORDERS},
+        {"day=1/customers.csv": CUSTOMERS, "day=1/orders.csv": ORDERS},
         {"customers/data.csv": CUSTOMERS, "orders/data.csv": ORDERS},
         {"customers.csv": CUSTOMERS, "orders.csv": ORDERS, "orders.csv.gz": b"", "notes.txt": "a,b\n1,2\n"},
     ],
@@ -271,6 +276,12 @@ def test_what_holds_no_table_is_named(write):
     assert not is_table_set(shutil.make_archive(shop, "zip", shop))
     with pytest.raises(QuorumError, match="its files are empty"):
         offered(write({"a.csv": ""}))
+
+
+def test_a_script_in_a_txt_file_stays_one(write):
+    script = "CREATE TABLE t (a, b);\nINSERT INTO t VALUES\n\n" + "('a','b','c'),\n" * 30 + "('a','b','c');\n"
+    shop = write({"dump.txt": script})
+    assert engine_of(f"{shop}/dump.txt") == engine_of(shutil.make_archive(shop, "zip", shop)) == "sqlite"
 
 
 def test_the_other_files_decide_an_open_date(write):
