@@ -9,6 +9,7 @@ workload=spider does so with a pretrained model on real questions, and workload=
 with TRL's SFTTrainer. workload=agent compares an agent's episodes with TRL's tool loop. workload=one_database takes
 the step of the recipe for one database, with the policy and the questions of a trained project. workload=finer_small
 takes the step of that experiment, with its KL term and four rewards, from the SFT stage of one of its runs.
+workload=distil compares on-policy distillation with TRL's DistillationTrainer.
 
 Unless trl.micro_batch is given, a forward and backward pass of each size is timed first, and TRL gets the fastest.
 
@@ -36,7 +37,7 @@ from conf.cli import run_entrypoint
 from conf.output import new_file, refuse_existing, replace_text
 from conf.schema.measure import ThroughputConfig
 from measure.throughput.blocks import bind
-from measure.throughput.comparison import compare, table
+from measure.throughput.comparison import compare, describe_distillation, table
 from measure.throughput.device import measure, show
 from measure.throughput.learning import learn, learning_plot
 from measure.throughput.sft import compare_sft, sft_table
@@ -70,7 +71,7 @@ def run(config: ThroughputConfig) -> int:
                 shown = sft_table(found[name])
             else:
                 found[name] = compare(make_workload(name, config, folder), config, folder)
-                shown = table(found[name])
+                shown = table(found[name]) + (describe_distillation(found[name]) if name == "distil" else "")
             sys.stdout.write(f"{name}\n{shown}")
             sys.stdout.flush()
             _write(config, found)

@@ -1,6 +1,7 @@
 """One block of a comparison: some steps of this trainer or of TRL in a process of its own, with their measurements."""
 
 import json
+import math
 import os
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
@@ -35,6 +36,7 @@ class Step:
     seconds: dict[str, float]
     """Time that the trainer waited for each stage."""
     reward: float
+    """NaN if only a teacher has judged the step."""
     row: dict[str, Any]
     """The original record."""
 
@@ -52,7 +54,7 @@ def our_steps(folder: Path) -> list[Step]:
             tokens_trained=row.get("perf/tokens_trained") or 0.0,
             tokens_forwarded=row.get("perf/tokens_forwarded") or 0.0,
             seconds={stage: row.get(f"perf/{stage}_s") or 0.0 for stage in STAGES},
-            reward=row["reward/total/mean"],
+            reward=row.get("reward/total/mean", math.nan),
             row=row,
         )
         for before, row in zip([None, *rows[:-1]], rows, strict=True)
@@ -77,7 +79,7 @@ def peer_steps(file: Path) -> list[Step]:
                 tokens_trained=row["tokens_trained"],
                 tokens_forwarded=row["tokens_forwarded"],
                 seconds=known | {"train": rest, "sync": 0.0},
-                reward=row["reward"],
+                reward=math.nan if row["reward"] is None else row["reward"],
                 row=row,
             )
         )
@@ -199,7 +201,8 @@ def peer_block(
     """Runs `steps` optimizer steps of TRL's trainer. Raises RunFailed."""
     output = folder / f"{name}.jsonl"
     spec = {"settings": [*workload.settings, f"seed={seed}"], "steps": steps, "generation": config.trl.generation}
-    _run_peer("measure.throughput.peer", spec, workload, config, output)
+    module = "measure.throughput.peer_distil" if workload.name == "distil" else "measure.throughput.peer"
+    _run_peer(module, spec, workload, config, output)
     steps_done = peer_steps(output)
     return Block(steps=steps_done, tasks=[set(step.row["tasks"]) for step in steps_done])
 

@@ -151,6 +151,16 @@ def table(result: dict[str, Any]) -> str:
     return "\n".join([*lines, f"share of that peak in our linear layers: {shares}"]) + "\n"
 
 
+def describe_distillation(result: dict[str, Any]) -> str:
+    """The lines that workload=distil adds to the table."""
+    ours, theirs = (one["generated_tokens_per_s"] for one in (result["variants"]["synchronous"], result["trl"]))
+    return (
+        f"sampled tokens a second: ours {ours:.1f}, TRL {theirs:.1f}, {ours / theirs:.2f}x\n"
+        "TRL's objective differs: the reverse KL over the whole vocabulary, which we estimate from the sampled token\n"
+        "the teacher's time is in our `score` and in TRL's `train`, and the floor leaves it out\n"
+    )
+
+
 _STAGES = ("generate", "score", "train", "sync", "other")
 
 

@@ -69,7 +69,7 @@ class Tally:
             "tokens_trained": self.generated,
             "tokens_forwarded": self.forwarded,
             "seconds": self.seconds,
-            "reward": sum(self.rewards) / len(self.rewards),
+            "reward": sum(self.rewards) / len(self.rewards) if self.rewards else None,
             "tasks": tasks,
         }
         self.steps += 1

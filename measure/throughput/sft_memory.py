@@ -13,9 +13,9 @@ from conf.errors import QuorumError
 from conf.schema.root import TrainConfig
 from conf.web.address import reserve_port
 from measure.throughput.sft_runs import TIMEOUT_S, load_stage
-from rollout.processor import training_environment
 from trainer.learner.spec import Rendezvous
 from trainer.sft.progress import SftProgress
+from trainer.sft.ranks import sft_options
 
 if TYPE_CHECKING:
     from trainer.sft.stage import StageInputs
@@ -51,7 +51,6 @@ def measure_rank(config: TrainConfig, inputs: "StageInputs", rendezvous: Rendezv
             raise _Measured
         register_optimizer_step_pre_hook(lambda *_: sizes.append(count_tensor_bytes()))
 
-    gc.freeze()  # or each count would look at all modules
     with suppress(_Measured):
         make_policy(config, inputs, report, rendezvous=rendezvous)
     status = Path("/proc/self/status").read_text(encoding="utf-8")
@@ -70,8 +69,7 @@ def _prepare(config: TrainConfig, place: Path) -> tuple[TrainConfig, "StageInput
 def compare_memory(settings: Sequence[str], output: Path) -> dict[str, Any]:
     """One process, and the larger of two ranks. Raises QuorumError."""
     config = load_stage([*settings, f"sft.steps={STEP}", "sft.every=0", "sft.threads=1"])
-    # A rank has these variables. They work only in a new process.
-    os.environ.update(training_environment(local=True), DS_ACCELERATOR="cpu", GLOO_SOCKET_IFNAME="lo")
+    os.environ.update(sft_options(config)["runtime_env"]["env_vars"])  # they work only in a new process
     try:
         with ProcessPoolExecutor(1, get_context("spawn")) as process:
             config, inputs = process.submit(_prepare, config, output).result()

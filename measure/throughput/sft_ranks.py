@@ -7,10 +7,12 @@ memory: a rank's tensors when the optimizer works, which are weights, gradients,
 loss: two hosts that see no file of the run are the ranks. A rank is killed, and later the other's host vanishes. The
 losses are compared with those of one undisturbed process. It needs the rights of root.
 
-Examples:
-  python -m measure.throughput.sft_ranks speed OUT experiment=smollm2_spider data.root=SPIDER sft.steps=7
-  python -m measure.throughput.sft_ranks memory OUT experiment=smollm2_spider data.root=SPIDER learner.zero_stage=3
-  python -m measure.throughput.sft_ranks loss OUT experiment=quickstart sft.steps=150 sft.every=10
+Examples, where SPIDER is `experiment=smollm2_spider data.root=FOLDER data.train_size=400 learner.dtype=float32`:
+  python -m measure.throughput.sft_ranks speed OUT SPIDER sft.steps=5
+  python -m measure.throughput.sft_ranks memory OUT SPIDER 'sft.frozen=[]' sft.packing=padded sft.batch_size=2 \\
+      learner.zero_stage=3
+  python -m measure.throughput.sft_ranks loss OUT experiment=quickstart model.layers=2 learner.dtype=float32 \\
+      learner.zero_stage=3 data.sft_size=400 sft.batch_size=7 sft.steps=100 sft.every=10
 """
 
 import argparse

@@ -10,6 +10,7 @@
 * one_database: the step of experiment=one_database, with the policy, questions and prompts of a trained project
 * finer_small: the step of experiment=finer_small, with its KL term, its rewards and every completion trained. Policy,
   questions and prompts are those with which a run of it began GRPO
+* distil: the step of experiment=distil_smollm2, beside TRL's DistillationTrainer
 * agent: episodes with tools for a pretrained policy, as in experiment=agent_smollm2, but with all weights trained
 
 Every workload runs on config.device, and config.settings apply to both trainers.
@@ -58,6 +59,7 @@ MICRO_BATCH = {
     "agent": 2,
     "one_database": 16,
     "finer_small": 8,
+    "distil": 8,
 }
 """Completions, or examples, in one of TRL's forward passes, unless that is tuned. With real prompts, 8 may not fit into
 24 GiB."""
@@ -85,7 +87,7 @@ def two_cores(workload: str, variant: Variant) -> tuple[str, ...]:
         return ("rollout.engine.threads=1", "learner.threads=1") if variant.endswith("one_step_ahead") else ()
     if workload == "one_database":
         return () if variant.endswith("one_step_ahead") else ("rollout.workers=2", "learner.threads=2")
-    if workload in ("spider", "smollm3_spider", "agent"):
+    if workload in ("spider", "smollm3_spider", "agent", "distil"):
         return ()
     engines = 1 if workload != "short" and variant.endswith("one_step_ahead") else 2
     return (f"rollout.workers={engines}", *_RANKS)
@@ -94,7 +96,7 @@ def two_cores(workload: str, variant: Variant) -> tuple[str, ...]:
 def make_workload(name: str, config: ThroughputConfig, folder: Path) -> Workload:
     """Makes or finds the workload's policy and data. Raises RunFailed."""
     real = {"spider": _spider, "agent": _agent, "one_database": _one_database, "finer_small": _finer_small}
-    real["smollm3_spider"] = _smollm3_spider
+    real |= {"smollm3_spider": _smollm3_spider, "distil": _distil}
     workload = {"short": _short, "long": _long, "device": _device, **real}[name](config, folder)
     # The recorded lengths of an episode lack what its tools have answered.
     tunes = config.trl.micro_batch is None and name != "agent"
@@ -237,6 +239,24 @@ def _finer_small(config: ThroughputConfig, folder: Path) -> Workload:
             "algo.trained_completions=null",
         ),
         micro_batch=config.trl.micro_batch or MICRO_BATCH["finer_small"],
+        variants=("synchronous", *(v for v in config.variants if not v.startswith("dropping"))),
+    )
+
+
+def _distil(config: ThroughputConfig, folder: Path) -> Workload:
+    """A teacher trains groups of equal rewards too, so no variant drops any."""
+    policy = pretrained(config)
+    return Workload(
+        name="distil",
+        policy=policy,
+        settings=(
+            "experiment=distil_smollm2",
+            "cluster=split" if config.device == "gpu" else "cluster=local",
+            f"data.train={quoted(f'{config.data_root}/train.jsonl')}",
+            *_training_alone(policy),
+            *("pipeline.minutes=null", "checkpoint.best=false", "learner.warmup_steps=0"),
+        ),
+        micro_batch=config.trl.micro_batch or MICRO_BATCH["distil"],
         variants=("synchronous", *(v for v in config.variants if not v.startswith("dropping"))),
     )
 

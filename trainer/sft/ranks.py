@@ -70,7 +70,7 @@ class SftRanks(RankActors):
     """Call `start`, then `train`, and `close` at the end in every case. All raise SftLost and the stage's errors."""
 
     def __init__(self, config: TrainConfig) -> None:
-        super().__init__("SFT", _ERRORS)
+        super().__init__("SFT stage", _ERRORS)
         self._config = config
         self._threads = [config.sft.threads]
         self._kept = find_kept() if config.sft_ranks == 1 else None

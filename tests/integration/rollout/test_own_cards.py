@@ -102,7 +102,7 @@ def test_two_trainings_and_two_benchmarks_each_see_one_card_of_their_own():
 
 @pytest.mark.parametrize(("ranks", "alone"), [("learner.ranks=2", False), ("sft.ranks=2", True)])
 def test_each_sft_rank_has_a_card_of_its_job_to_itself(ranks, alone):
-    config = configure(*REFERENCE, "cluster=split", "sft=smoke", ranks)
+    config = configure(*REFERENCE, "cluster=split", "sft=smoke", "pipeline.prompts_per_step=2", ranks)
 
     async def start(placement):
         await placement.reserve(demand_for_sft(config, alone=alone))
