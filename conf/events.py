@@ -46,6 +46,8 @@ EventKind = Literal[
     "rollout_worker_lost",
     "schema_cut",
     "settings_changed",
+    "teacher_back",
+    "teacher_lost",
     "tokens_differ",
     "training_back",
     "update_skipped",

@@ -38,9 +38,9 @@ def find_equal_rewards(steps: Sequence[Row], settings: Settings) -> str | None:
 
 
 def _lacks_signal(row: Row) -> bool:
-    """A gold query that is imitated teaches without a reward."""
+    """An imitated gold query and a teacher teach without a reward."""
     equal = row.get("reward/zero_variance_share") == 1 or row.get("reward/total/std") == 0
-    return equal and not row.get("policy/gold_groups")
+    return equal and not row.get("policy/gold_groups") and "policy/kl_teacher" not in row
 
 
 def _average(rows: Sequence[Row], key: str, *, otherwise: float) -> float:

@@ -87,6 +87,7 @@ _POLICY = _keys(
         ("loss", "nats", "mean", "Value of the whole objective that was minimised, KL term included."),
         ("entropy", "nats/token", "mean", "Mean entropy of the policy's next-token distribution over trained tokens."),
         ("kl_reference", "nats/token", "mean", "Estimated divergence (KL) from the frozen reference model."),
+        ("kl_teacher", "nats/token", "mean", "Estimated divergence (reverse KL) from the teacher (`algo.teacher`)."),
         ("kl_old", "nats/token", "mean", "KL divergence from the old policy, by the estimator k3."),
         (
             "active_share",
@@ -413,6 +414,7 @@ _EVAL = _keys(
     "eval",
     [
         ("greedy_ex", "share", "last", "Execution accuracy of greedy answers on the validation set."),
+        ("teacher_ex", "share", "last", "The same for the teacher (`algo.teacher`), with the student's prompts."),
         *(
             (f"response/{name}", "share", "last", f"An agent's accuracy where the right response is {what}.")
             for name, what in RESPONSES.items()

@@ -163,6 +163,8 @@ class SqlTask:
     """The same row as its file has it: with the column `prompt`, and with texts in the cells of a table."""
     where: str = field(default="", compare=False, repr=False)
     """The file and line of a task with an answer, for warnings about it."""
+    unlabelled: bool = field(default=False, repr=False)
+    """A training question with neither a gold query nor an answer. It has no reward, and only a teacher judges it."""
 
     def __deepcopy__(self, memo: object) -> "SqlTask":
         """A task is frozen, and a stream of 100,000 is copied at each start."""

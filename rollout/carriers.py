@@ -106,6 +106,8 @@ class Turn:
     the turn continues the tokens of the turn before."""
     sent_hash: int | None = field(default=None, compare=False)
     """`hash` of the tokens that the engine was sent, for rollout/token_audit.py. None for a plain answer."""
+    teacher_logprobs: tuple[float, ...] = ()
+    """With algo.teacher: the teacher's log-probability of each token of the completion, nats."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)

@@ -43,21 +43,24 @@ class Demand:
 
     engines: tuple[Resources, ...] = ()
     ranks: tuple[Resources, ...] = ()
+    teacher: Resources | None = None
+    """It has the last bundle to itself."""
     one_device: bool = False
-    """All share one GPU. Ray may give two halves of a GPU on two machines, and ipc handles open only on the device
-    that made them."""
+    """Engines and ranks share one GPU. Ray may give two halves of a GPU on two machines, and ipc handles open only on
+    the device that made them."""
     missing_s: float = field(compare=False)
     """Longest wait for machines that the cluster lacks."""
 
     @property
     def bundles(self) -> list[dict[str, float]]:
         processes = (*self.engines, *self.ranks)
+        teacher = [] if self.teacher is None else [add_resources([self.teacher])]
         if self.one_device:
-            return [add_resources(processes) | {"GPU": 1.0}]
+            return [add_resources(processes) | {"GPU": 1.0}, *teacher]
         members: dict[int, list[Resources]] = {}
         for bundle, process in zip(self._assign_bundles(), processes, strict=True):
             members.setdefault(bundle, []).append(process)
-        return [_round_up_gpus(add_resources(together)) for together in members.values()]
+        return [_round_up_gpus(add_resources(together)) for together in members.values()] + teacher
 
     def select_nodes(self, avoid: Sequence[str]) -> list[dict[str, str]]:
         """Ray's label selector for each bundle. No bundle may lie on the nodes with the ids `avoid`."""
@@ -228,7 +231,8 @@ class Placement:
         """Tells the reward actors where the job is. No actor may use the bundles yet."""
         assert self.demand is not None
         prefer_nodes(self.list_nodes())
-        gpus = {bundle: held["GPU"] for bundle, held in enumerate(self.demand.bundles) if "GPU" in held}
+        shared = replace(self.demand, teacher=None).bundles  # the teacher fills its GPUs
+        gpus = {bundle: held["GPU"] for bundle, held in enumerate(shared) if "GPU" in held}
         self._cards = await ask_for_cards({one: self.options(one) | {"num_gpus": gpus[one]} for one in gpus})
         offer_cards(self.list_cards)
 
@@ -277,6 +281,19 @@ def place_rank(rank: int) -> dict[str, Any]:
     if not _open or (demand := _open[-1].demand) is None:
         return {}
     return _open[-1].options(demand.rank_bundle(rank))
+
+
+def place_teacher() -> dict[str, Any]:
+    """Options that put the teacher into its bundle."""
+    if not _open or (demand := _open[-1].demand) is None:
+        return {}
+    return _open[-1].options(len(demand.bundles) - 1)
+
+
+async def wait_for_teacher_machine() -> None:
+    """Returns when the teacher's bundle can take an actor. It has no time limit."""
+    if _open and (demand := _open[-1].demand) is not None:
+        await _open[-1].wait_for_bundle(len(demand.bundles) - 1, "the teacher")
 
 
 async def wait_for_engine_machine(worker: int) -> None:

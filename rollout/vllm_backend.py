@@ -103,14 +103,7 @@ def build_engine(spec: EngineSpec, collector: Collector) -> Any:
         NotEnoughMemory: weights and cache do not fit into free memory (CPU).
         EngineStartFailed: vLLM refuses the settings or the model.
     """
-    _send_logs_to(spec.log_file)
-    if spec.accelerator == "cpu":
-        check_memory(Path(spec.model), spec.engine)
-    if not room_in(tempfile.gettempdir(), SOCKET):
-        os.environ.setdefault("VLLM_RPC_BASE_PATH", short_folder())
-    os.environ.update(hiding_environment())  # for the processes that vLLM starts
-    if _starts_quickly(spec):
-        import_vllm()
+    _prepare_process(spec)
     from vllm import EngineArgs
 
     check_parts()
@@ -118,8 +111,6 @@ def build_engine(spec: EngineSpec, collector: Collector) -> Any:
 
     register(used=spec.weight_transfer == "shared_memory")
     parallel = spec.engine.tensor_parallel_size > 1
-    if parallel and spec.log_file is not None:
-        os.environ.update(_workers_log_environment(spec.log_file))
     if spec.accelerator == "cpu" and not parallel and not cpu_misfit():
         from rollout.cpu import smollm3
 
@@ -139,6 +130,33 @@ def build_engine(spec: EngineSpec, collector: Collector) -> Any:
         raise EngineStartFailed(f"vLLM did not start with the model {spec.model}: {reason}") from error
     adopt(engine, collector, transfer=spec.weight_transfer)
     return engine
+
+
+def build_scoring_engine(spec: EngineSpec) -> Any:
+    """Starts vLLM's own `LLM`, for a model whose weights never change and that is asked for the probabilities of
+    prompts. A long prompt is read in steps of engine.max_num_batched_tokens.
+    """
+    with speed_up_imports(spec):
+        _prepare_process(spec)
+        from vllm import LLM
+
+        of_sampling = ("weight_transfer_config", "kv_transfer_config")
+        arguments = {name: value for name, value in engine_arguments(spec).items() if name not in of_sampling}
+        arguments |= {"enable_chunked_prefill": True, "max_num_batched_tokens": spec.engine.max_num_batched_tokens}
+        return LLM(**arguments)
+
+
+def _prepare_process(spec: EngineSpec) -> None:
+    _send_logs_to(spec.log_file)
+    if spec.accelerator == "cpu":
+        check_memory(Path(spec.model), spec.engine)
+    if not room_in(tempfile.gettempdir(), SOCKET):
+        os.environ.setdefault("VLLM_RPC_BASE_PATH", short_folder())
+    os.environ.update(hiding_environment())  # for the processes that vLLM starts
+    if spec.engine.tensor_parallel_size > 1 and spec.log_file is not None:
+        os.environ.update(_workers_log_environment(spec.log_file))
+    if _starts_quickly(spec):
+        import_vllm()
 
 
 def prepare_engine(engine: Any, spec: EngineSpec) -> tuple[str, ...]:

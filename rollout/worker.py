@@ -191,7 +191,7 @@ class RolloutWorker:
         check_same_code()
         with import_for_text():
             from rollout.engine import RolloutEngine
-        spec = _with_local_files(self._spec)
+        spec = with_local_files(self._spec)
         self._loop = EngineLoop(lambda: RolloutEngine(spec))
         return self._loop.wait_ready()
 
@@ -259,7 +259,7 @@ class RolloutWorker:
         return self._loop
 
 
-def _with_local_files(spec: EngineSpec) -> EngineSpec:
+def with_local_files(spec: EngineSpec) -> EngineSpec:
     """On a machine that does not see the driver's folders, the model is a copy and the log stays there."""
     try:
         log = spec.log_file

@@ -6,7 +6,8 @@ from typing import Annotated, Literal
 
 from pydantic import Field, NonNegativeFloat, NonNegativeInt, PositiveFloat, PositiveInt, model_validator
 
-from conf.schema.base import Needs, Section
+from conf.schema.base import ModelText, Needs, Section
+from conf.schema.endpoint import http_address
 
 RATIO = Needs("algo.updates_per_step>1")
 """With one update a step, the policy is compared with itself. Every ratio is then 1, and no loss clips anything."""
@@ -212,6 +213,10 @@ class AlgoConfig(Section):
     same turn of the group's other episodes, by the final reward less a price for turns that were wasted from there on.
     dual: the last turn has the episode's, and the turns before it are compared by how much they wasted. docs/agents.md
     says what is wasted. comb, for conversations: a group answers one turn after the same history (docs/dialogs.md)."""
+    teacher: ModelText | None = None
+    """On-policy distillation: a model with the student's tokens that scores each sampled token. It is named like
+    model.path, or by the address of a vLLM server. Its signal is added to that of the rewards, and training questions
+    then need neither a query nor an answer (docs/distillation.md). null: no teacher."""
     kl: KlConfig = KlConfig()
     importance: ImportanceConfig = ImportanceConfig()
     entropy: EntropyConfig = EntropyConfig()
@@ -222,9 +227,10 @@ class AlgoConfig(Section):
     the first update, at the cost of one more forward pass; the importance weights then correct for the engine."""
     drop_zero_variance: bool = True
     """Drop groups whose rewards are all equal, before any forward pass. They teach nothing, unless the loss has a KL
-    term or an entropy bonus, or credit=dual tells their episodes apart; then they stay. Dropped groups are counted in
-    the metrics, and the loss is averaged as if they had not been sampled (as in DAPO, arXiv 2503.14476, section 3.2).
-    false: keep them and divide by all groups, as TRL does. advantage.scale=batch always includes their rewards."""
+    term, an entropy bonus or a teacher, or credit=dual tells their episodes apart; then they stay. Dropped groups are
+    counted in the metrics, and the loss is averaged as if they had not been sampled (as in DAPO, arXiv 2503.14476,
+    section 3.2). false: keep them and divide by all groups, as TRL does. advantage.scale=batch always includes their
+    rewards."""
     unsolved: Literal["compare", "gold"] = "compare"
     """What a group without a right completion teaches. compare: what its rewards say, so its best wrong completion
     becomes likelier. gold: none of its completions is trained. Its gold query is imitated instead, if it has one."""
@@ -255,7 +261,23 @@ class AlgoConfig(Section):
         sampled in their place.
         """
         beside = self.entropy.bonus > 0 or (self.kl.coefficient > 0 and self.kl.place == "loss")
-        return self.drop_zero_variance and (self.resample or not beside)
+        return self.drop_zero_variance and self.teacher is None and (self.resample or not beside)
+
+    @property
+    def teacher_model(self) -> str | None:
+        """`teacher`, unless that is a server."""
+        return None if self.teacher is None or "://" in self.teacher else self.teacher
+
+    @model_validator(mode="after")
+    def _teacher_can_teach(self) -> "AlgoConfig":
+        if self.teacher is not None and self.teacher_model is None:
+            if "?" in self.teacher or "#" in self.teacher:
+                raise ValueError("teacher: an address without ? and # expected, such as http://host:8000/v1")
+            # A run on the trainer service may be followed by @CHECKPOINT.
+            http_address(self.teacher.partition("/runs/")[0])
+        if self.teacher is not None and self.resample:
+            raise ValueError("resample=true replaces groups of equal rewards, which a teacher teaches: set it to false")
+        return self
 
     @model_validator(mode="after")
     def _resample_what_is_dropped(self) -> "AlgoConfig":

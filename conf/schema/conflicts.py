@@ -56,6 +56,8 @@ def _sections_agree(config: "TrainConfig") -> None:
         )
     if config.model.type == "tiny" and not config.sft.enabled:
         raise ValueError("model=tiny has random weights: set sft.enabled=true, or choose model=pretrained")
+    if config.model.type == "tiny" and config.algo.teacher is not None:
+        raise ValueError("model=tiny learns tokens of its own, which no algo.teacher has: choose a pretrained model")
     if config.profile.steps is not None and config.profile.steps[1] > config.pipeline.steps:
         raise ValueError(
             f"profile.steps ends at {config.profile.steps[1]}, beyond pipeline.steps={config.pipeline.steps}"

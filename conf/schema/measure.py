@@ -79,7 +79,9 @@ class ThroughputConfig(Section):
     against: Literal["trl"] | None = None
     """The trainer to compare with; null: measure this trainer alone."""
     workload: Annotated[
-        Literal["short", "long", "both", "spider", "sft", "agent", "one_database", "finer_small", "smollm3_spider"],
+        Literal[
+            "short", "long", "both", "spider", "sft", "agent", "one_database", "finer_small", "smollm3_spider", "distil"
+        ],
         Needs(".weights=trained"),
     ] = "both"
     """The questions and sizes. short: the demo's questions, 32 prompts x 16 completions. long: prompts of 600 tokens,
@@ -89,7 +91,8 @@ class ThroughputConfig(Section):
     one_database: the step of experiment=one_database, with the policy and the questions of `data_root`.
     finer_small: the step of experiment=finer_small with every completion trained, from the SFT stage and with the
     questions of the run in `data_root`. smollm3_spider: the step of that experiment, with a compact schema in the
-    prompt, adapters on both sides and the questions of `data_root`."""
+    prompt, adapters on both sides and the questions of `data_root`. distil: the step of experiment=distil_smollm2,
+    compared with TRL's DistillationTrainer."""
     data_root: Annotated[
         PathText | None,
         Needs(
@@ -99,10 +102,12 @@ class ThroughputConfig(Section):
             ".workload=one_database",
             ".workload=finer_small",
             ".workload=smollm3_spider",
+            ".workload=distil",
         ),
     ] = None
     """Folder of Spider in its published layout. For workload=agent, a folder of `quorum data twins`. For
-    workload=one_database, a trained project or its run. For workload=finer_small, a run of that experiment."""
+    workload=one_database, a trained project or its run. For workload=finer_small, a run of that experiment. For
+    workload=distil, a folder with train.jsonl."""
     steps: PositiveInt = 8
     """Measured optimizer steps in each block."""
     rounds: PositiveInt = 2
@@ -149,6 +154,10 @@ class ThroughputConfig(Section):
             raise ValueError("workload=one_database needs a trained project or its run: give data_root=DIR")
         if self.workload == "finer_small" and self.data_root is None:
             raise ValueError("workload=finer_small needs a run of experiment=finer_small: give data_root=RUN")
+        if self.workload == "distil" and self.data_root is None:
+            raise ValueError("workload=distil needs a folder with train.jsonl: give data_root=DIR")
+        if self.workload == "distil" and self.policy is None and self.model.type == "tiny":
+            raise ValueError("workload=distil needs a student: give model=smollm2_135m_sql_v2 or policy=FOLDER")
         if self.workload in ("spider", "sft", "agent", "smollm3_spider"):
             if self.data_root is None:
                 asked = "the questions of `quorum data twins`" if self.workload == "agent" else "Spider's questions"

@@ -357,6 +357,17 @@ class PlanConfig(Section):
     process_gib: NonNegativeFloat = 0.6
     """Memory of a process with torch before it loads a model, GiB."""
     _cache_bytes: int | None = PrivateAttr(default=None)
+    _teacher_gpus: tuple[int, float] = PrivateAttr(default=(1, 0.8))
+
+    @property
+    def teacher_gpus(self) -> tuple[int, float]:
+        """The number of a teacher's GPUs, and vLLM's share of each. Like `cache_bytes`, it is no setting."""
+        return self._teacher_gpus
+
+    def with_teacher_gpus(self, count: int, share: float) -> Self:
+        planned = self.model_copy()
+        planned._teacher_gpus = (count, share)
+        return planned
 
     @property
     def cache_bytes(self) -> int | None:

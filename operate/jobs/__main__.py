@@ -112,7 +112,7 @@ def resubmit(client: JobsClient, job: JobInfo) -> str:
     this version refuses.
     """
     from conf.load import load
-    from operate.jobs.settings import KINDS, find_starter
+    from operate.jobs.settings import KINDS, find_starter, find_teacher_starter
     from operate.jobs.submit import FUNCTIONS, submit
 
     if not job.ended:
@@ -121,10 +121,11 @@ def resubmit(client: JobsClient, job: JobInfo) -> str:
         raise QuorumError(f"{job.id} was not submitted by quorum: its command is {job.entrypoint}")
     python, module, *settings = json.loads(job.metadata[ARGUMENTS])
     folder, arguments = job.metadata[FOLDER], continued(module, settings)
-    starter = None
+    starter = teacher_starter = None
     for kind in KINDS.values():
         if kind.module == module:
-            starter = find_starter(load(kind.schema, kind.primary, arguments))
+            config = load(kind.schema, kind.primary, arguments)
+            starter, teacher_starter = find_starter(config), find_teacher_starter(config)
     return submit(
         client.address,
         python=python,
@@ -133,6 +134,7 @@ def resubmit(client: JobsClient, job: JobInfo) -> str:
         name=job.run or job.id,
         folder=folder,
         starter=starter,
+        teacher_starter=teacher_starter,
         functions=json.loads(job.metadata.get(FUNCTIONS, "[]")),
     )
 

@@ -159,6 +159,7 @@ def _send(client: Client, python: str, module: str, settings: JobSettings) -> st
         name=settings.name,
         folder=settings.folder,
         starter=settings.starter,
+        teacher_starter=settings.teacher_starter,
         functions=settings.functions,
     )
 

@@ -33,6 +33,8 @@ from rollout.tasks import load_tasks
 JobConfig = TrainConfig | BenchmarkConfig
 Paths = dict[str, str | tuple[str, ...]]
 """Settings with their new values."""
+MODELS = ("model.path", "algo.teacher")
+"""The settings that may name a run or a checkpoint."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -123,7 +125,7 @@ def _inputs(written: Mapping[str, str], here: Mapping[str, str]) -> Iterator[tup
         if name in ("run.index", "sft.cache"):  # the job writes these
             if value != written[name]:
                 raise ConfigError(f"{name}={written[name]}: leave it out, or give a path of the cluster")
-        elif name == "model.path" and split_checkpoint(path)[0].is_dir():
+        elif name in MODELS and split_checkpoint(path)[0].is_dir():
             yield name, whole_model(policy_of(path))  # the base of adapters may be on this machine alone
         elif path.exists():
             yield name, path
@@ -144,7 +146,7 @@ def _files_in(path: Path) -> list[Path]:
 def _list_tasks(config: JobConfig) -> list[SqlTask]:
     """The questions that may name a database outside the folders of the settings."""
     if isinstance(config, TrainConfig):
-        tasks = load_tasks(config.data, transcripts_suffice=True)
+        tasks = load_tasks(config.data, transcripts_suffice=True, unlabelled=config.algo.teacher is not None)
         return [*tasks.sft, *tasks.train, *tasks.heldout]
     if isinstance(config, JsonlBenchmark):
         return [question.task for question in load_jsonl(config.data, None, unanswerable=True).questions]

@@ -9,8 +9,8 @@ from pathlib import Path
 
 from conf.errors import ConfigError
 from conf.paths import absolute, path_settings, split_checkpoint
-from conf.web.run_address import parse_run_address
-from operate.jobs.inputs import JobConfig, Paths, gather_inputs
+from conf.web.run_address import names_run, parse_run_address
+from operate.jobs.inputs import MODELS, JobConfig, Paths, gather_inputs
 from operate.jobs.service_client import ServiceClient
 from records.project_paths import find_project
 
@@ -33,10 +33,10 @@ def locate_runs(config: JobConfig, service: ServiceClient) -> HeadPaths:
     settings: Paths = {}
     after = []
     for name, value in path_settings(config).items():
-        if not value.startswith(("http://", "https://")):
+        if not names_run(name, value):
             continue
-        if name != "model.path":
-            raise ConfigError(f"{name}={value}: only model.path takes the address of a run")
+        if name not in MODELS:
+            raise ConfigError(f"{name}={value}: only model.path takes the address of a run, and algo.teacher does")
         address, checkpoint = split_checkpoint(Path(value))
         run = parse_run_address(address)
         assert run is not None

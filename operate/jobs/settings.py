@@ -24,6 +24,7 @@ from conf.schema.benchmark import (
 from conf.schema.learner import PretrainedModel
 from conf.schema.root import TrainConfig
 from conf.shipped import SHIPPED
+from conf.web.run_address import names_run
 from operate.jobs.functions import find_functions, write_setting
 from operate.jobs.service_client import find_service
 from records.model_folder import read_choice
@@ -66,6 +67,7 @@ class JobSettings:
     """CPUs that its actors request from Ray."""
     starter: str | None = None
     """See `find_starter`."""
+    teacher_starter: str | None = None
     functions: tuple[str, ...] = ()
     """The entries of reward.functions, if their files travel with the job."""
     inputs: str | None = None
@@ -140,6 +142,7 @@ def prepare(kind: Kind, overrides: Sequence[str], base: Path | None, address: st
         folder=_folder(final),
         cpus=_cpus(final),
         starter=find_starter(final),
+        teacher_starter=find_teacher_starter(final),
         functions=functions if must_send else (),
         inputs=inputs,
         after=after,
@@ -149,7 +152,7 @@ def prepare(kind: Kind, overrides: Sequence[str], base: Path | None, address: st
 
 def _place_without_service(config: "JobConfig", base: Path | None) -> "Paths":
     for name, value in path_settings(config).items():
-        if value.startswith(("http://", "https://")):
+        if names_run(name, value):
             raise ConfigError(f"{name}={value}: only a job of the trainer service can read a run by its address")
     relative = relative_paths(config, base or Path.cwd())
     key = runs_bucket(config)
@@ -177,6 +180,12 @@ def find_starter(config: BaseModel) -> str | None:
     return None
 
 
+def find_teacher_starter(config: BaseModel) -> str | None:
+    """The adapters of the shipped model that algo.teacher names."""
+    teacher = config.algo.teacher if isinstance(config, TrainConfig) else None
+    return read_choice(teacher).starter if teacher in SHIPPED else None
+
+
 def _name(config: BaseModel) -> str:
     if isinstance(config, TrainConfig):
         return config.run.name
@@ -195,9 +204,10 @@ def _folder(config: BaseModel) -> str:
 def _cpus(config: BaseModel) -> int:
     if isinstance(config, TrainConfig):
         rollout, learner = config.rollout, config.learner
+        teachers = 0 if config.algo.teacher_model is None else 1
         if config.cluster.accelerator == "gpu":
-            return rollout.workers + learner.ranks
-        return rollout.workers * rollout.engine.threads + learner.ranks * learner.threads
+            return rollout.workers + learner.ranks + teachers
+        return rollout.workers * rollout.engine.threads + (learner.ranks + teachers) * learner.threads
     assert isinstance(config, BenchmarkConfig)
     return config.workers * (1 if config.cluster.accelerator == "gpu" else config.engine.threads)
 

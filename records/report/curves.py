@@ -26,6 +26,7 @@ class MetricChart:
     kind: Literal["line", "stack"] = "line"
     function_key: str | None = None
     """The key of a further line for each of the user's reward functions, with {} for its component."""
+    needs_all: bool = False
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -36,6 +37,22 @@ class Section:
 
 _SFT_LOSS = MetricChart(title="Loss in SFT", note="Nats per answer token", keys=(("sft/loss", "loss"),))
 _CHARTS: tuple[tuple[str, tuple[MetricChart, ...]], ...] = (
+    (
+        "Teacher",
+        (
+            MetricChart(
+                title="Distance to the teacher",
+                note="Reverse KL divergence, nats per sampled token",
+                keys=(("policy/kl_teacher", "distance"),),
+            ),
+            MetricChart(
+                title="Student and teacher",
+                note="Greedy execution accuracy on the validation set",
+                keys=(("eval/greedy_ex", "student"), ("eval/teacher_ex", "teacher")),
+                needs_all=True,
+            ),
+        ),
+    ),
     (
         "Accuracy",
         (
@@ -241,7 +258,7 @@ def _drawn(rows: Rows, chart: MetricChart) -> Drawn | None:
     if chart.kind == "stack":
         # Parts that are zero throughout would only lengthen the legend.
         found = [one for one in found if any(value for _, value in one.points)]
-    if not found:
+    if not found or (chart.needs_all and len(found) < len(keys)):
         return None
     unit = KEYS[chart.keys[0][0]].unit
     return draw(Chart(title=chart.title, note=chart.note, unit=unit, series=tuple(found), kind=chart.kind))
@@ -258,5 +275,7 @@ def sections(rows: Rows, settings: Settings | None = None) -> tuple[Section, ...
     steps = merged(rows)
     for row in steps:
         row[OTHER_IDLE] = measure_other_idle(row, settings or {})
+        if "policy/kl_teacher" in row:  # every group teaches
+            row[ALL_RIGHT] = row[OTHER_IDLE] = None
     found = ((title, tuple(one for chart in charts if (one := _drawn(steps, chart)))) for title, charts in _CHARTS)
     return tuple(Section(title=title, charts=charts) for title, charts in found if charts)

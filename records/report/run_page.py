@@ -25,6 +25,7 @@ from records.report.learning_curve import learning_charts
 from records.report.page import Tile, picture, render
 from records.report.reliability import reliability_chart, reliability_table
 from records.report.samples import FIRST_GROUPS, MAX_GROUPS, SampleBrowser, browser, first_and_last, visible
+from records.report.teacher import list_teacher_tiles
 from records.run_folder import (
     CHECKPOINTS,
     CONFIG,
@@ -128,6 +129,7 @@ def _facts(config: dict[str, Any], *, sft_alone: bool) -> tuple[tuple[str, str],
     saved = dict(flat(config))
     of_sft = ("Questions a step", saved.get("sft.batch_size")), ("Learning rate", saved.get("sft.learning_rate"))
     of_grpo = (
+        ("Teacher", model_name(str(saved.get("algo.teacher") or "")) or None),
         ("Loss", saved.get("algo.loss.type")),
         ("Group size", saved.get("rollout.group_size")),
         ("Prompts a step", saved.get("pipeline.prompts_per_step")),
@@ -199,6 +201,7 @@ def view_of(path: Path, rows: list[Json], events: list[Json], samples: SampleBro
         answers=answers_over_time(course),
         results=(
             *with_lookup(weighed),
+            *list_teacher_tiles(list(by_step.values())),
             *results(reached, list(by_step.values()), by_step[course.grpo_kept.step] if course.grpo_kept else {}),
         ),
         reliability=reliability_table(figures) if figures else None,

@@ -32,6 +32,8 @@ HEADLINE: tuple[tuple[str, str, Callable[[float], str]], ...] = (
     ("accuracy", "reward/accuracy", lambda v: f"{100 * v:.1f} %"),
     ("greedy EX", "eval/greedy_ex", lambda v: f"{100 * v:.1f} %"),
     ("KL", "policy/kl_reference", lambda v: f"{v:.2g}"),
+    ("KL to teacher", "policy/kl_teacher", lambda v: f"{v:.3g}"),
+    ("teacher's EX", "eval/teacher_ex", lambda v: f"{100 * v:.1f} %"),
     ("length", "length/completion_mean", lambda v: f"{v:.0f}"),
     ("entropy", "policy/entropy", lambda v: f"{v:.3f}"),
     ("mismatch", "mismatch/logp_abs_mean", lambda v: f"{v:.2g}"),

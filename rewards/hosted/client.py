@@ -107,7 +107,7 @@ class OpenAIEndpoint:
         self._pace = Pace(config.requests_per_minute)
         self._key, self._warning = read_key(config), warn_of_plain_http(config)
         self._url = f"{config.api.rstrip('/')}/chat/completions"
-        self._client = _http_client(config)
+        self._client = open_http_client(config)
 
     async def __aenter__(self) -> "OpenAIEndpoint":
         return self
@@ -226,7 +226,7 @@ def _asked_pause_s(headers: httpx.Headers) -> float | None:
     return None
 
 
-def _http_client(config: EndpointConfig) -> httpx.AsyncClient:
+def open_http_client(config: EndpointConfig) -> httpx.AsyncClient:
     """A client that uses no proxy for this machine, and follows no redirects: questions and the key go only to the
     named address.
 

@@ -5,6 +5,7 @@ here.
 """
 
 from collections.abc import Callable, Mapping, Sequence
+from contextlib import nullcontext
 from dataclasses import replace
 from types import MappingProxyType
 from typing import Any
@@ -21,6 +22,7 @@ from rollout.tasks.jsonl import load_jsonl
 from rollout.tasks.mix import MixedStream, joined
 from rollout.tasks.published import load_bird, load_spider
 from rollout.tasks.stream import Stream, TaskStream
+from rollout.tasks.unlabelled import allow_unlabelled
 from rollout.tasks.wtq.loader import load_wtq
 
 
@@ -47,18 +49,21 @@ LOADERS: dict[str, Callable[[Any], TaskSet]] = {
 }
 
 
-def load_tasks(config: DataConfig, *, transcripts_suffice: bool = False) -> TaskSet:
+def load_tasks(config: DataConfig, *, transcripts_suffice: bool = False, unlabelled: bool = False) -> TaskSet:
     """The tasks of all splits, before golds and prompts are checked. SFT gets only those with something to imitate.
     Raises DataError, also when there is no training task, unless `transcripts_suffice` and SFT has rows of messages.
+    `unlabelled`: a training question needs neither a query nor an answer.
     """
-    tasks = LOADERS[config.type](config)
+    with allow_unlabelled() if unlabelled else nullcontext():
+        tasks = LOADERS[config.type](config)
     transcripts = any(task.transcript for task in tasks.sft)
     if not tasks.train and not (transcripts and transcripts_suffice):
         lacking = (
             " with 'sql': if the golds have another key, name it in the setting columns.sql" if transcripts else ""
         )
         raise DataError(f"data={config.type}: the training file holds no question{lacking}")
-    shown = (task for task in tasks.sft if not task.answer_only or task.id in tasks.traces or task.transcript)
+    without_sql = {task.id for task in tasks.sft if task.answer_only or task.unlabelled}
+    shown = (task for task in tasks.sft if task.id not in without_sql or task.id in tasks.traces or task.transcript)
     return replace(tasks, sft=tuple(shown))
 
 

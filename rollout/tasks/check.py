@@ -83,7 +83,9 @@ def collect_verdicts(tasks: Sequence[SqlTask], verdicts: Sequence[GoldVerdict]) 
 
 def _judge_golds(tasks: Sequence[SqlTask], pool: ExecutorPool, reward: RewardConfig, remedy: str) -> list[GoldVerdict]:
     verdicts = []
-    for task, check in zip(tasks, Verdicts(reward, pool, only_faults=True).check_many(tasks), strict=True):
+    checks = iter(Verdicts(reward, pool, only_faults=True).check_many([one for one in tasks if not one.unlabelled]))
+    for task in tasks:
+        check = GoldCheck(usable=True) if task.unlabelled else next(checks)
         check = _name_limits(check, task, reward.execution.budget, remedy)
         if not check.usable:
             verdicts.append(GoldVerdict(usable=False, dropped=(_dropped(task, check),)))

@@ -22,7 +22,7 @@ def drop_empty_databases(
     for task in checked.tasks:
         if task.databases not in is_empty:
             is_empty[task.databases] = _lacks_rows(task, pool, reward)
-        if task.needs_query and is_empty[task.databases]:
+        if task.needs_query and not task.unlabelled and is_empty[task.databases]:
             detail = f"no table of {task.db_id} has a row (pipeline.empty_databases=keep trains on it anyway)"
             dropped.append(Dropped(id=task.id, reason="database without rows", detail=detail))
         else:

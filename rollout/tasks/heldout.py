@@ -11,7 +11,7 @@ from hashlib import sha256
 
 from conf.schema.data import BirdData, JsonlData, SpiderData, WtqData
 from rewards.carriers import SqlTask
-from rollout.tasks.carriers import DataError, TaskSet, Trace
+from rollout.tasks.carriers import DataError, Dropped, TaskSet, Trace
 from rollout.tasks.records import Loaded, evenly_spaced
 
 
@@ -30,7 +30,8 @@ def hold_out(
 
 def choose_heldout(tasks: Sequence[SqlTask], databases: int) -> list[SqlTask]:
     """The questions that `hold_out` holds out. Raises DataError."""
-    names = sorted({task.db_id for task in tasks}, key=lambda name: sha256(name.encode()).digest())
+    labelled = {task.db_id for task in tasks if not task.unlabelled}
+    names = sorted(labelled, key=lambda name: sha256(name.encode()).digest())
     chosen = set(names[:databases])
     files = {file for task in tasks if task.db_id in chosen for file in task.databases}
     heldout = [task for task in tasks if task.db_id in chosen or not files.isdisjoint(task.databases)]
@@ -50,7 +51,8 @@ def hold_out_share(found: Loaded, config: JsonlData, traces: Mapping[str, Trace]
     """
     assert config.heldout_share is not None
     keys = [sha256(" ".join(task.question.casefold().split()).encode()).digest() for task in found.tasks]
-    chosen = set(sorted(keys)[: max(1, round(config.heldout_share * len(keys)))])
+    labelled = [key for task, key in zip(found.tasks, keys, strict=True) if not task.unlabelled]
+    chosen = set(sorted(labelled)[: max(1, round(config.heldout_share * len(labelled)))])
     heldout = [task for task, key in zip(found.tasks, keys, strict=True) if key in chosen]
     if found.tasks and len(heldout) == len(found.tasks):
         raise DataError(
@@ -68,10 +70,16 @@ def _split(
 ) -> TaskSet:
     ids = {task.id for task in heldout}
     train = tuple(evenly_spaced([task for task in found.tasks if task.id not in ids], config.train_size))
+    unscored = [
+        Dropped(id=task.id, reason="gold missing", detail="it is held out, and has no 'sql' or 'answer'")
+        for task in heldout
+        if task.unlabelled
+    ]
+    heldout = [task for task in heldout if not task.unlabelled]
     return TaskSet(
         sft=train,
         train=train,
         heldout=tuple(replace(task, split="heldout") for task in evenly_spaced(heldout, config.heldout_size)),
-        dropped=found.dropped,
+        dropped=(*found.dropped, *unscored),
         traces={task.id: traces[task.id] for task in train if task.id in traces} if traces else {},
     )

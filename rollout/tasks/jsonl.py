@@ -30,6 +30,7 @@ from rollout.tasks.heldout import hold_out, hold_out_share
 from rollout.tasks.messages import MESSAGE_FIELDS, MessageRow, read_message_row
 from rollout.tasks.missing_folders import NO_FILE, stays_missing
 from rollout.tasks.records import Loaded, Record, evenly_spaced, with_databases
+from rollout.tasks.unlabelled import allows_unlabelled
 
 Split = Literal["sft", "train", "heldout"]
 FIELDS = frozenset(
@@ -192,7 +193,7 @@ def read_question_records(
         file,
         FIELDS | also,
         named,
-        needed=NEEDED,
+        needed=(NEEDED[0], (*NEEDED[1], "question")) if allows_unlabelled() else NEEDED,
         with_messages=() if also else MESSAGE_FIELDS,
         database_keys=database_keys,
     )
@@ -213,11 +214,14 @@ def read_tasks(
         if task_id in tasks:
             raise DataError(f"{record.where}: id '{task_id}' is used twice")
         row = read_message_row(record)
-        if row is not None and all(record.fields.get(key) in (None, "", []) for key in NEEDED[1]):
+        lacks_gold = all(record.fields.get(key) in (None, "", []) for key in NEEDED[1])
+        unlabelled = lacks_gold and split == "train" and allows_unlabelled() and not (row and row.transcript)
+        if row is not None and lacks_gold and not unlabelled:
             tasks[task_id] = _without_gold(record, row, task_id, split, imitates=imitates)
             continue
         expected = _expected(record, split, rates=imitates)
-        golds, answer = _golds_and_answer(record) if expected is None or expected.outcome == "sql" else ((), None)
+        needs_gold = not unlabelled and (expected is None or expected.outcome == "sql")
+        golds, answer = _golds_and_answer(record) if needs_gold else ((), None)
         db_id, databases = _databases(config, file, record, list_instances)
         missing = [path for path in databases if not is_there(path) or stays_missing(task_id, path)]
         if missing or not databases:
@@ -246,6 +250,7 @@ def read_tasks(
             columns=record.columns,
             written=record.written,
             where=record.where if answer else "",
+            unlabelled=unlabelled,
         )
         if record.fields.get("trace") is not None:
             traces[task_id] = _trace(record)

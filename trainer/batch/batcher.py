@@ -196,6 +196,8 @@ class Batcher:
 
     def _drop_reason(self, group: ScoredGroup, rewards: Rewards) -> DropReason | None:
         """Why the group teaches nothing. With credit=dual, it may also teach how to explore."""
+        if group.group.prompt.task.unlabelled:
+            return None
         if self._unsolved(group):
             return None if group.group.prompt.task.id in self.golds else "all_wrong"
         return drop_reason(group, rewards, explorations(group, rewards) if self.algo.credit == "dual" else ())
@@ -248,6 +250,7 @@ def training_sequences(
     counts for the baseline of its group and for the number of sequences that a loss divides by, as in TRL. `version` is
     the policy version that is trained next. A trajectory whose history was rewritten has a sequence for each of its
     branches, and counts once. `mask_void` treats one with a turn that calls no tool like a truncated one.
+    The trajectories of a question without a query or an answer need no reward.
     """
     sequences = []
     for index, (group, of_group) in enumerate(zip(groups, advantages, strict=True)):
@@ -257,7 +260,9 @@ def training_sequences(
             if advantage is None:
                 continue
             sampled = any(turn.completion.token_ids for turn in trajectory.turns)
-            usable = result.status == "scored" and result.total is not None and sampled
+            has_reward = result.status == "scored" and result.total is not None
+            only_taught = group.group.prompt.task.unlabelled and trajectory.ended != "lost"
+            usable = (has_reward or only_taught) and sampled
             truncated = mask_truncated and trajectory.ended == "length"
             void = mask_void and any(turn.mistake == "no_call" for turn in trajectory.turns)
             for branch in trajectory.branches:
@@ -276,6 +281,14 @@ def training_sequences(
     return sequences
 
 
+def list_sequences(group: Group) -> list[TrainingSequence]:
+    """The tokens of every branch of every trajectory, in order."""
+    prompt, shared = group.prompt.token_ids, _shared(group)
+    branches = [trajectory.turns[branch] for trajectory in group.trajectories for branch in trajectory.branches]
+    fields = [_tokens((own[0].context_ids or prompt)[shared:], own, version=0) for own in branches]
+    return [TrainingSequence(group_index=0, prompt_ids=prompt[:shared], advantage=0.0, **own) for own in fields]
+
+
 def _shared(group: Group) -> int:
     """Number of tokens of the prompt that every turn has read. A removed thought takes an open <think> with it."""
     contexts = [turn.context_ids for one in group.trajectories for turn in one.turns if turn.context_ids]
@@ -286,7 +299,7 @@ def _shared(group: Group) -> int:
 
 
 def _tokens(context: Sequence[int], played: Sequence[Turn], version: int) -> dict[str, Any]:
-    """The fields completion_ids, turns, logprobs and lags of a TrainingSequence. `context` comes before the first turn.
+    """The fields of a TrainingSequence that describe its tokens. `context` comes before the first turn.
     The observation after the last turn is left out, because no sampled token has seen it.
     """
     ids = list(context)
@@ -304,5 +317,6 @@ def _tokens(context: Sequence[int], played: Sequence[Turn], version: int) -> dic
         "completion_ids": tuple(ids[: turns[-1][1]]),
         "turns": tuple(turns) if len(turns) > 1 or context else (),
         "logprobs": tuple(logprobs),
+        "teacher_logprobs": tuple(value for turn in played for value in turn.teacher_logprobs),
         "lags": tuple(lags),
     }

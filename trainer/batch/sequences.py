@@ -36,6 +36,8 @@ class TrainingSequence:
     are context and have no loss. Empty: all tokens were sampled in one turn."""
     logprobs: tuple[float, ...]
     """The engine's log-probability of each sampled token."""
+    teacher_logprobs: tuple[float, ...] = ()
+    """The same under the teacher. Empty without one, and for a gold query."""
     advantage: float
     """How much better the trajectory is than the others of its group."""
     turn_advantages: tuple[float, ...] = ()

@@ -42,6 +42,7 @@ class Assembly:
             group_size=config.rollout.group_size,
             sampling=config.rollout.sampling,
             conversations=self._conversations(),
+            teach=self.services.teacher.score if self.services.teacher else None,
         )
         return TrainingLoop(
             buffer=buffer,

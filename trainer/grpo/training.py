@@ -41,6 +41,7 @@ from trainer.evaluation.answering import Answering
 from trainer.evaluation.evaluate import nothing_scored
 from trainer.evaluation.evaluator import Evaluator
 from trainer.evaluation.schedule import EvaluationSchedule
+from trainer.evaluation.teacher_score import TeacherScore
 from trainer.grpo.adapter_policy import describe_adapters, write_untrained
 from trainer.grpo.assembly import Assembly, describe_states
 from trainer.grpo.skipped_batches import SkippedSteps
@@ -108,7 +109,7 @@ class Training:
         )
         self._evaluator = Evaluator(
             config=self.config,
-            training_prompts=list(self.data.prompts.values()),
+            training_prompts=[prompt for prompt in self.data.prompts.values() if not prompt.task.unlabelled],
             heldout_prompts=self.data.heldout,
             unanswerable=self.data.unanswerable,
             renderer=self.data.renderer,
@@ -116,6 +117,7 @@ class Training:
             heldout=self.heldout,
             lookup=self.lookup,
         )
+        self._teacher_score = TeacherScore(self.config, self._evaluator.prompts, self.folder)
         self._combiner = Combiner(self.config.reward)
         self._notices = NoticeWatch(self.config, self.folder)
         self._function_state: FunctionState | None = None
@@ -146,7 +148,7 @@ class Training:
         with ExecutorPool(config.reward.server.executors) as self._executors:
             tokens = config.rollout.group_size * (await self._evaluate(0))["eval/tokens_mean"]
             why = self.ending.no_time_to_start(time.monotonic() - self.started, tokens)
-            if why is None and config.pipeline.paced:
+            if why is None and config.pipeline.paced and config.algo.teacher is None:
                 with self.clock.stage("evaluate"):
                     async with self._open_answering() as answering:
                         why = None if await self._evaluator.expects_lessons(answering) else NO_LESSONS
@@ -217,7 +219,7 @@ class Training:
                 step_began = time.monotonic()
 
     async def _before_the_first_step(self) -> None:
-        if self.config.pipeline.probe and not self.data.golds:
+        if self.config.pipeline.probe and not self.data.golds and self.services.teacher is None:
             with self.console.stage("trying the policy"), self.clock.stage("start"):
                 episodes = Episodes(self.services.pool, self.services.multi_turn)
                 prompts = list(self.data.prompts.values())
@@ -280,6 +282,12 @@ class Training:
             async with self._open_answering() as answering:
                 measuring = self._evaluator.measure(step, answering, candidates, self._schedule.voted_questions)
                 metrics = await self.preemption.interruptible(measuring)
+                own_s = time.monotonic() - began
+                if self._start is None and (teacher := self.services.teacher) is not None:
+                    episodes = Episodes(teacher, self.services.multi_turn)
+                    asking = self._teacher_score.measure(episodes, answering.scoring, beside=metrics)
+                    metrics |= await self.preemption.interruptible(asking)
+                    began = time.monotonic() - own_s  # the teacher answers only once
         last_s = self._schedule.plan_last(time.monotonic() - began, questions=count, candidates=candidates)
         # The next one may be the best again, and then takes as long as the longest.
         self.ending.evaluation_s = max(last_s, self.ending.evaluation_s if self.lookup else 0.0)

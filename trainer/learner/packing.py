@@ -11,6 +11,7 @@ Both give the same log-probabilities, because positions and attention are the sa
 (trainer/learner/attention). Observations are computed as context and are in no tensor of the loss.
 """
 
+import math
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, fields, replace
 from types import MappingProxyType
@@ -62,6 +63,8 @@ class PackedBatch:
     """[T] float32."""
     has_engine_logp: torch.Tensor | None = None
     """[T] bool: see `TrainingSequence.has_logprobs`. None: all have one."""
+    teacher_logp: torch.Tensor | None = None
+    """[T] float32; NaN for the tokens of a gold query. None: no sequence has a teacher."""
     advantage: torch.Tensor
     """[T] float32."""
     staleness: torch.Tensor
@@ -177,7 +180,11 @@ def _loss_inputs(sequences: Sequence[TrainingSequence]) -> dict[str, torch.Tenso
     """The fields of `PackedBatch` for the sampled tokens of `sequences`, each [T]."""
     lengths = torch.tensor([s.sampled_tokens for s in sequences])
     turns = torch.tensor([end - start for s in sequences for start, end in s.sampled_spans])
-    return {
+    taught = {}
+    if any(s.teacher_logprobs for s in sequences):
+        values = [p for s in sequences for p in s.teacher_logprobs or (math.nan,) * s.sampled_tokens]
+        taught["teacher_logp"] = torch.tensor(values, dtype=torch.float32)
+    return taught | {
         "engine_logp": torch.tensor([p for s in sequences for p in s.logprobs], dtype=torch.float32),
         "has_engine_logp": torch.tensor([s.has_logprobs for s in sequences]).repeat_interleave(lengths),
         "advantage": torch.tensor([a for s in sequences for a in s.advantages]).float().repeat_interleave(turns),

@@ -392,6 +392,7 @@ class LearnerRank:
             sequences=len(batch.members),
             entropy=entropy if self._objective.needs_entropy_gradient else entropy.detach(),
             reference_logp=reference_logp,
+            teacher_logp=batch.teacher_logp,
             staleness=batch.staleness,
             high_entropy=high_entropy,
         )

@@ -43,6 +43,8 @@ class LossTokens:
     """[T] float32, entropy of the policy's next-token distribution, nats."""
     reference_logp: torch.Tensor | None = None
     """[T] float32, log-probability under the reference policy."""
+    teacher_logp: torch.Tensor | None = None
+    """[T] float32, log-probability under the teacher; NaN for a token that the policy did not sample."""
     staleness: torch.Tensor | None = None
     """[T] float32: policy versions between the one that sampled the token and the trained one; None: 0."""
     high_entropy: torch.Tensor | None = None
@@ -59,6 +61,7 @@ class LossTokens:
             sequence=self.sequence[keep],
             entropy=_select(self.entropy, keep),
             reference_logp=_select(self.reference_logp, keep),
+            teacher_logp=_select(self.teacher_logp, keep),
             staleness=_select(self.staleness, keep),
             high_entropy=_select(self.high_entropy, keep),
         )

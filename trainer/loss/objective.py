@@ -1,5 +1,5 @@
-"""The objective of one forward pass: surrogate x importance weight + KL term - entropy bonus, scaled by global counts,
-and its statistics, from which the metrics of an update are computed.
+"""The objective of one forward pass: surrogate x importance weight + KL term + teacher's term - entropy bonus, scaled
+by global counts, and its statistics, from which the metrics of an update are computed.
 
 Guarantees: the losses of the parts of a batch add up to the loss of the batch, however whole sequences are divided.
 Masked tokens have no influence. Tokens that are excluded because of their importance weight or entropy are removed
@@ -20,7 +20,7 @@ from dataclasses import dataclass
 import torch
 
 from conf.schema.algo import AlgoConfig, ImportanceConfig
-from trainer.loss.losses import ESTIMATORS, LOSSES, LossTokens, LossTotals, Surrogate, k3
+from trainer.loss.losses import ESTIMATORS, LOSSES, LossTokens, LossTotals, Surrogate, k2, k3
 
 SUMS = (
     "loss",
@@ -116,9 +116,24 @@ class Objective:
                 raise ValueError("kl.coefficient > 0 needs the reference policy's log-probabilities")
             kl = self._estimate_kl(tokens.logp, tokens.reference_logp)
             loss = loss + self._kl_coefficient * (kl * scale).sum()
+        if tokens.teacher_logp is not None:
+            loss = loss + _distil(tokens, tokens.teacher_logp, weights, scale, cap=self._importance.cap)
         if self.needs_entropy_gradient:
             loss = loss - self._entropy_bonus * _mean_entropy(tokens, totals)
         return ObjectivePart(loss=loss, statistics=token_statistics(tokens, surrogate, weights, kl, loss))
+
+
+def _distil(
+    tokens: LossTokens, teacher_logp: torch.Tensor, weights: "ImportanceWeights", scale: torch.Tensor, *, cap: float
+) -> torch.Tensor:
+    """The teacher's term. For a token that the policy p has sampled, the gradient of k2 is (log p - log teacher) x
+    grad log p, whose expectation is the gradient of KL(p || teacher) at that position. Weights correct for tokens that
+    an engine or an earlier policy has sampled.
+    """
+    taught = weights.kept & ~teacher_logp.isnan()
+    ratio = (tokens.logp.detach() - tokens.old_logp).exp().clamp(max=max(cap, 1.0))
+    factors = ratio * weights.token * scale
+    return (factors[taught] * k2(tokens.logp[taught], teacher_logp[taught])).sum()
 
 
 def _mean_entropy(tokens: LossTokens, totals: LossTotals) -> torch.Tensor:

@@ -4,19 +4,21 @@ Scoring starts as soon as a group is generated, while others are still being gen
 handle lost workers and actors. An exception that reaches this module ends the run.
 """
 
-from collections.abc import Sequence
-from dataclasses import dataclass
+from collections.abc import Awaitable, Callable, Sequence
+from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, Protocol, runtime_checkable
 
 from conf.schema.rollout import SamplingConfig
 from rewards.carriers import Answer, RewardResult, SqlTask
 from rewards.functions.arguments import Sampled
-from rollout.carriers import Prompt, ScoredGroup, Trajectory
+from rollout.carriers import Group, Prompt, ScoredGroup, Trajectory
 from rollout.episodes import Episodes
 from trainer.timing import now
 
 if TYPE_CHECKING:
     from trainer.pipeline.conversations import Conversations
+
+NO_REWARD = RewardResult(status="unscorable", total=None, error="the question has no query or answer", cause="data")
 
 
 class Scoring(Protocol):
@@ -53,6 +55,8 @@ async def score_samples(
 ) -> tuple[RewardResult, ...]:
     """Like `score`, for the reward of a training."""
     kept = [one for one in trajectories if one.ended != "lost"]
+    if prompt.task.unlabelled:
+        return _with_lost(trajectories, [NO_REWARD] * len(kept))
     if not kept or not isinstance(scoring, SampledScoring):
         return await score(scoring, prompt.task, trajectories)
     token_ids = [sum((turn.completion.token_ids for turn in one.turns), ()) for one in kept]
@@ -104,8 +108,10 @@ class Producer:
         group_size: int,
         sampling: SamplingConfig,
         conversations: "Conversations | None" = None,
+        teach: Callable[[Group], Awaitable[Group]] | None = None,
     ) -> None:
-        """`conversations`: show follow-up questions on the policy's own answers."""
+        """`conversations`: show follow-up questions on the policy's own answers. `teach` adds a teacher's scores."""
+        self._teach = teach
         self._prompt_at = prompt_at
         self._episodes = episodes
         self._scoring = scoring
@@ -119,6 +125,13 @@ class Producer:
         """Generates and scores the group at `position`. `attempt` counts from 0 how often a stale group was generated
         again.
         """
+        produced = await self._sample_and_reward(position, attempt)
+        if self._teach is None:
+            return produced
+        taught = replace(produced.scored, group=await self._teach(produced.scored.group))
+        return replace(produced, scored=taught, finished=now())
+
+    async def _sample_and_reward(self, position: int, attempt: int) -> Produced:
         prompt, id, started = self._prompt_at(position), f"{position}.{attempt}", now()
         self.generating.add(position)
         try:

@@ -60,7 +60,7 @@ def _plan(config: TrainConfig) -> int:
     tasks, may_skip = None, config.sft.enabled and config.data.type == "jsonl"  # its questions may have answers alone
     if may_skip or config.cluster.accelerator == "gpu":
         with suppress(QuorumError):  # a plan is also made without data
-            tasks = load_tasks(config.data)
+            tasks = load_tasks(config.data, unlabelled=config.algo.teacher is not None)
             config = without_skipped_sft(config, tasks) if may_skip else config
     settings = read_command_line(sys.argv[1:], "train").settings
     config = with_written_fixed(config, settings)

@@ -38,6 +38,7 @@ from trainer.plan.estimate import (
 from trainer.plan.inputs import device_of, learner_of, load_of, rollout_of
 from trainer.plan.layout import Demand, Machine, Place, PlanImpossible, place
 from trainer.plan.stages import limit_sft_ranks
+from trainer.plan.teacher import teacher_demands, teacher_seconds
 from trainer.plan.traffic import sync_seconds
 from trainer.plan.transfer import count_merging, count_pinned
 
@@ -92,7 +93,8 @@ def build(config: TrainConfig, shape: ModelShape, machine: Machine) -> Plan:
     workers, others = worker_demands(config, shape, machine), other_demands(config)
     pinned = count_pinned(config, shape) / width
     engines = lend_memory(workers, lent_bytes(config, shape), pinned)
-    places = place([*rank_demands(config, shape), *engines, *add_answering(others, config, shape)], machine)
+    models = [*rank_demands(config, shape), *engines, *teacher_demands(config, machine)]
+    places = place([*models, *add_answering(others, config, shape)], machine)
     sft = fit_sft(config, shape, machine) if config.sft.enabled else None
     peak = max(count_peak(places), count_peak(sft.places) if sft else 0.0)
     gpu = config.cluster.accelerator == "gpu"
@@ -142,6 +144,7 @@ def estimate_step(config: TrainConfig, shape: ModelShape, machine: Machine, *, d
         devices=devices,
         sync_s=sync_seconds(config, shape, speed),
         embed_s=embed_seconds(config, load, speed),
+        teacher_s=teacher_seconds(config, machine, load, speed),
     )
 
 

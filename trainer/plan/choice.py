@@ -33,15 +33,13 @@ from trainer.plan.demands import rank_demands, sft_demand
 from trainer.plan.embedding import count_on_device
 from trainer.plan.estimate import ENGINE_WORK_GIB, StepCost, engine_weights, kv_bytes_per_token
 from trainer.plan.inputs import rollout_of
-from trainer.plan.layout import GIB, Machine, PlanImpossible
+from trainer.plan.layout import FILLED, GIB, Machine, PlanImpossible
 from trainer.plan.transfer import count_chunks
 
 SHARE, TOKENS = "rollout.engine.gpu_memory_utilization", "learner.micro_batch_tokens"
 TRANSFER, OFFLOAD = "rollout.weight_transfer", "learner.offload_optimizer"
 SLEEP, LEARNER_SLEEP = "rollout.sleep", "learner.sleep"
 EMBEDDER = "reward.memory.embedder.device"
-FILLED = 0.95
-"""Share of a device that a choice may fill. The rest is for fragmentation."""
 WIDER_STATE = 1.25
 """Factor on the time of a layout that offloads bfloat16 state. On the host that state is float32, so the run needs four
 times the host memory and nearly twice the disk, which a small gain of time is not worth."""

@@ -24,6 +24,8 @@ def describe_duration(config: TrainConfig, shape: ModelShape, policy: Path | Non
         return "no minutes: the run's machines are not this one"
     if config.pipeline.minutes is not None:
         return f"at most {config.pipeline.minutes:g} minutes (pipeline.minutes)"
+    if config.algo.teacher is not None:
+        return "no minutes: they are not modelled for a teacher (pipeline.minutes sets a limit)"
     if policy is None:
         return "no minutes: they need a pretrained model that is on this machine"
     if config.environment.type != "none" or config.reads_own_answers:

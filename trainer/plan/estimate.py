@@ -227,6 +227,7 @@ class StepCost:
     step_s: float
     dollars: float
     embed_s: float = 0.0
+    teacher_s: float = 0.0
 
 
 def step_cost(
@@ -240,13 +241,14 @@ def step_cost(
     devices: int,
     sync_s: float,
     embed_s: float = 0.0,
+    teacher_s: float = 0.0,
 ) -> StepCost:
     """`fits`: sequences that an engine samples together. `devices`: all devices that are paid for. `sync_s`: the time
-    of weight update and sleep. `embed_s`: the time of the memory reward's embedder.
+    of weight update and sleep. `embed_s`: the time of the memory reward's embedder. `teacher_s`: the teacher's.
     """
     generate = generate_seconds(shape, rollout, load, device, fits=fits)
     train = train_seconds(shape, learner, load, device)
-    stages = (generate, embed_s, train)
+    stages = (generate, embed_s, teacher_s, train)
     step = (max(stages) if load.overlapped else sum(stages)) + sync_s
     return StepCost(
         generate_s=generate,
@@ -255,6 +257,7 @@ def step_cost(
         step_s=step,
         dollars=step * devices * device.dollars_hour / 3600,
         embed_s=embed_s,
+        teacher_s=teacher_s,
     )
 
 

@@ -11,6 +11,8 @@ from dataclasses import dataclass
 from conf.errors import QuorumError
 
 GIB = 2**30
+FILLED = 0.95
+"""Share of a device that a choice may fill. The rest is for fragmentation."""
 _EXACT = 1e-9
 """Tolerance when shares of a device are added."""
 
@@ -36,6 +38,8 @@ class Demand:
     """Settings that reduce the number of devices for all actors of its kind."""
     narrower: str = ""
     """The setting for the number of devices of one actor."""
+    without_device: str = ""
+    """What to do when other actors have all devices; empty: see `fewer`."""
 
     @property
     def gpu_bytes(self) -> float:
@@ -169,7 +173,9 @@ def _does_not_fit(demand: Demand, demands: Sequence[Demand], machine: Machine, *
     if taken:
         levers = dict.fromkeys(name for one in demands for name in one.fewer)
         fewer = f"lower {' or '.join(levers)} until they ask for {has}" if levers else "choose cluster=single_gpu"
-        remedy = f"{fewer}, or raise cluster.nodes or cluster.gpus_per_node where there are more"
+        remedy = (
+            f"{demand.without_device or fewer}, or raise cluster.nodes or cluster.gpus_per_node where there are more"
+        )
     return f"{demand.name} finds no place: {', '.join(parts)} ({machine.source}): {remedy}"
 
 

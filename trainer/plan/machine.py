@@ -25,6 +25,7 @@ from trainer.plan.engine_cache import count_cache
 from trainer.plan.layout import GIB, Machine, PlanImpossible
 from trainer.plan.recipe import find_misfits
 from trainer.plan.stages import limit_sft_ranks, without_skipped_sft
+from trainer.plan.teacher import count_teacher_gpus, find_share
 from trainer.plan.text import brief, chosen, describe_fewer_ranks, describe_kinds, describe_slow_embedding
 
 _NO_SHAPE = (ShapeUnknown, OSError, KeyError, ValueError)
@@ -174,6 +175,18 @@ def with_planned_cache(config: TrainConfig, policy: Path | None) -> TrainConfig:
     except (*_NO_SHAPE, PlanImpossible):
         return config
     return config.model_copy(update={"plan": config.plan.with_cache_bytes(cache_bytes)})
+
+
+def with_teacher_gpus(config: TrainConfig) -> TrainConfig:
+    """The configuration with its teacher's GPUs. It is unchanged on CPUs, and if no plan can be made."""
+    if config.cluster.accelerator != "gpu":
+        return config
+    try:
+        machine = _machine(config)
+        count = count_teacher_gpus(config, machine)
+    except PlanImpossible:
+        return config
+    return config.model_copy(update={"plan": config.plan.with_teacher_gpus(count, find_share(config, machine))})
 
 
 def check_plan(

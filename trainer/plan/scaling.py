@@ -10,6 +10,7 @@ from trainer.plan.build import estimate_step, lend_memory, lent_bytes, sequences
 from trainer.plan.demands import rank_demands, worker_demands
 from trainer.plan.estimate import StepCost
 from trainer.plan.layout import Machine, PlanImpossible, place
+from trainer.plan.teacher import count_teacher_gpus
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -32,7 +33,8 @@ def scaled(config: TrainConfig, shape: ModelShape, machine: Machine, largest: in
     a second.
 
     If there are more ranks than prompts, prompts_per_step grows to a multiple of the ranks. A larger batch learns
-    differently, which the table does not show. Numbers of devices for which no division fits are left out.
+    differently, which the table does not show. Numbers of devices for which no division fits are left out. A teacher's
+    devices are added to each number.
     """
     found = (_best(config, shape, machine, 2**power) for power in range(int(math.log2(largest)) + 1))
     return [row for row in found if row is not None]
@@ -77,5 +79,6 @@ def _division(
         sequences_held(divided, shape, machine)
     except PlanImpossible:
         return None
+    devices += count_teacher_gpus(config, machine)
     cost = estimate_step(divided, shape, machine, devices=devices)
     return Scaled(devices=devices, ranks=ranks, workers=workers, prompts=prompts, cost=cost)

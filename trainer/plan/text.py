@@ -118,6 +118,7 @@ def cost(config: TrainConfig, plan: Plan, heldout: int | None = None) -> str:
     evaluations_s = sampled * each_s + greedy * greedy_s
     others = f"; all but the last are only greedy, {greedy_s:,.0f} s" if greedy else ""
     embed = f"embed {step.embed_s:.1f} s, " if step.embed_s else ""
+    embed += f"teacher {step.teacher_s:.1f} s, " if step.teacher_s else ""
     whole_s = steps * step.step_s + evaluations_s
     assumed = " (assumed: the data was not read)" * (heldout is None and evaluation.tasks is None)
     return (

@@ -13,6 +13,7 @@ from rewards.client import RewardStats
 from rewards.pending import QueuePeak
 from trainer.batch.batcher import UNSCORABLE
 from trainer.pipeline.loop import StepOutcome
+from trainer.teacher.teacher import measure_distance
 
 UNNOTICED_BYTES = 2**24
 """A growth of memory that is not worth a measurement."""
@@ -26,7 +27,8 @@ def outcome_metrics(outcome: StepOutcome) -> dict[str, float]:
     reasons = Counter(entry.reason for entry in outcome.filtered.dropped)
     unscorable = sum(reasons.pop(reason, 0) for reason in UNSCORABLE)
     return {
-        **reward_metrics(groups),
+        **reward_metrics([group for group in groups if not group.group.prompt.task.unlabelled]),
+        **measure_distance(groups),
         **length_metrics(groups),
         **prompt_metrics(groups),
         **staleness_metrics(groups, version=outcome.trained_version),

@@ -89,7 +89,8 @@ def load_inputs(config: TrainConfig, before: Saved | None) -> Inputs:
     another one. Nothing is downloaded before the data and the machine are found.
     """
     check_data_memory(config)
-    tasks = load_as_begun(partial(load_tasks, config.data, transcripts_suffice=True), config, before)
+    load = partial(load_tasks, config.data, transcripts_suffice=True, unlabelled=config.algo.teacher is not None)
+    tasks = load_as_begun(load, config, before)
     if config.rollout.lengths is not None:
         read_lengths(Path(config.rollout.lengths))
     _check_machine(config)

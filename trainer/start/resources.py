@@ -25,11 +25,12 @@ from rollout.weights.transport import transfer_backend
 from trainer.learner.actor import rank_options
 from trainer.plan.cluster import warn_of_smaller_devices
 from trainer.sft.turn import take_turn
+from trainer.teacher.actor import teacher_options
 from trainer.workers.hosts import placed_near_data, sft_resources
 
 
 def demand_for_grpo(config: TrainConfig) -> Demand:
-    """The resources of all engines and learner ranks. Reward actors reserve none."""
+    """The resources of all engines, the learner's ranks and the teacher. Reward actors reserve none."""
     cluster = config.cluster
     engine = resources_of(worker_options(config.rollout.engine, cluster))
     rank = resources_of(rank_options(config.learner, cluster, beside_engines=False))
@@ -37,6 +38,7 @@ def demand_for_grpo(config: TrainConfig) -> Demand:
     return Demand(
         engines=(engine,) * config.rollout.workers,
         ranks=(rank,) * config.learner.ranks,
+        teacher=resources_of(teacher_options(config)) if config.algo.teacher_model else None,
         one_device=cluster.accelerator == "gpu" and cluster.colocate and shares_memory,
         missing_s=config.rollout.start_timeout_s + config.learner.start_timeout_s,
     )

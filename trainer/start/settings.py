@@ -1,5 +1,6 @@
 """The first stage of a run: loads and checks its inputs, and fills in the settings that depend on them."""
 
+import time
 from collections.abc import Callable
 from dataclasses import dataclass
 from functools import partial
@@ -11,6 +12,7 @@ from trainer.resuming.inherited import with_inherited_sft
 from trainer.start.inputs import Inputs, check_inputs, load_inputs, located, with_fitting_prompt, with_selector
 from trainer.start.learned_database import with_database
 from trainer.start.session import Session
+from trainer.start.teacher_stage import check_teacher, fetch_teacher, with_teacher
 
 
 @dataclass(frozen=True, slots=True)
@@ -34,12 +36,20 @@ def settle_settings(config: TrainConfig, session: Session, *, before_selector: C
     session.started += inputs.fetch_s
     if session.before is None:
         config, inputs = with_fitting_prompt(config, inputs)
+    if config.algo.teacher is not None and session.sft_alone:
+        config = with_teacher(config, None)
+    elif config.algo.teacher is not None:
+        inputs = check_teacher(config, inputs, session.before)
     config = with_cluster_devices(config)
     config = with_layout(config, inputs.policy, inputs.tasks, sft_alone=session.sft_alone)
     check_inputs(config, inputs, session.console, sft_alone=session.sft_alone)
     config, inputs = with_database(config, inputs)
     config = with_planned_cache(config, inputs.policy)
     config = located(config, inputs)
+    if config.algo.teacher_model is not None:
+        began = time.monotonic()
+        config, inputs = fetch_teacher(config, inputs, session.before)
+        session.started += time.monotonic() - began
     if config.prompt.lacks_selector:
         before_learning = partial(before_selector, Settled(config, inputs))
         config, inputs = with_selector(config, inputs, session.console, before_learning)

@@ -17,6 +17,7 @@ from records.checkpoint import Checkpoint
 from records.segments import count_total_updates
 from rewards.actor import choose_device, ray_actors
 from rewards.client import RewardClient
+from rollout.engine import Detokenizer
 from rollout.environments.builder import open_multi_turn
 from rollout.episodes import MultiTurn
 from rollout.launch import ray_workers
@@ -40,6 +41,8 @@ from trainer.learner.group import LearnerGroup, LearnerPolicy
 from trainer.learner.saved_limit import SavedLimit
 from trainer.learner.spec import LearnerSpec
 from trainer.pacing.pace import evaluates_natively
+from trainer.teacher.actor import RayTeacher, specify_teacher
+from trainer.teacher.teacher import Teacher
 from trainer.weights.sender import NcclOptions, WeightSender, sender_factory
 from trainer.workers.kept_processes import find_kept
 
@@ -60,6 +63,7 @@ class Services:
     """The environment of episodes; None: the first completion is the answer."""
     audit: TokenAudit | None = None
     """Checks the tokens of episodes."""
+    teacher: Teacher | None = None
 
     async def watch(self) -> NoReturn:
         """Raises when the learner, or the transfer of its weights, is lost. It ends only by raising."""
@@ -96,8 +100,10 @@ async def open_services(config: TrainConfig, policy: Path, resumed: Checkpoint |
         opened = asyncio.ensure_future(_start_pool(config, folder, version, stack, behind=catches_up))
         # An engine measures the free memory of its device when it starts.
         embeds_on_device = _embeds_on_device(config)
+        teacher = asyncio.ensure_future(_start_teacher(config, policy, stack))
         starts = (
             opened,
+            teacher,
             asyncio.ensure_future(_start_learner(learner, resumed, after=opened if config.cluster.colocate else None)),
             asyncio.ensure_future(_start_rewards(rewards, resumed, after=opened if embeds_on_device else None)),
             asyncio.ensure_future(_start_verdicts(verdicts, config, policy)),
@@ -127,6 +133,7 @@ async def open_services(config: TrainConfig, policy: Path, resumed: Checkpoint |
             difference_limit=_choose_difference_limit(config, folder),
             multi_turn=multi_turn,
             audit=TokenAudit(load_tokenizer(policy), thinking=config.prompt.thinking) if multi_turn else None,
+            teacher=teacher.result(),
         )
 
 
@@ -226,6 +233,22 @@ async def _start_learner(
     await learner.start()
     if resumed is not None:
         await learner.load(resumed.folder)
+
+
+async def _start_teacher(config: TrainConfig, policy: Path, stack: AsyncExitStack) -> Teacher | None:
+    name, rollout = config.algo.teacher, config.rollout
+    if name is None:
+        return None
+    from trainer.teacher.server import TeacherServer  # slow to import
+
+    model: RayTeacher | TeacherServer
+    if config.algo.teacher_model is None:
+        model = TeacherServer(name, timeout_s=rollout.group_timeout_s, patience_s=rollout.start_timeout_s)
+    else:
+        model = RayTeacher(config, specify_teacher(config, Path(name)))
+    stack.push_async_callback(model.close)
+    await model.start()
+    return Teacher(model, Detokenizer(load_tokenizer(policy)).texts)
 
 
 def _embeds_on_device(config: TrainConfig) -> bool:

@@ -10,7 +10,7 @@ from ray._private.parameter import RayParams
 from conf.events import Lines, listening
 from rewards.ray_nodes import keep_preferred
 from rewards.ray_start import OBJECT_STORE_BYTES, _omit_helpers, start_private_ray
-from rollout.placement import Demand, open_placement, place_engine, place_rank
+from rollout.placement import Demand, open_placement, place_engine, place_rank, place_teacher
 from rollout.reservations import read_wait
 from rollout.waiting import ResourcesMissing
 
@@ -130,3 +130,16 @@ def test_a_machine_comes_for_a_job_and_after_its_loss_a_job_queues_again(log, ad
 
     with open_placement("other") as other, open_placement("job") as job:
         asyncio.run(play(other, job))
+
+
+def test_a_teacher_has_a_gpu_of_its_own_that_no_embedder_is_offered(add_machine):
+    add_machine()
+    add_machine()
+    teacher = {"CPU": 1, "GPU": 1.0}
+    demand = Demand(engines=(HALF_GPU,), ranks=(HALF_GPU,), teacher=teacher, one_device=True, missing_s=300)
+    with open_placement("taught") as job:
+        asyncio.run(job.reserve(demand))
+        student_node, _ = find_place(place_rank(0), num_gpus=0.5)
+        teacher_node, gpus = find_place(place_teacher(), num_gpus=1)
+        assert (len(gpus), teacher_node == student_node) == (1, False)
+        assert list(job.list_cards()) == [student_node]

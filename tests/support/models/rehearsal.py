@@ -121,6 +121,7 @@ def make_sequences(config: TrainConfig, tokens: int) -> list[TrainingSequence]:
             prompt_ids=(group + 1,) * config.prompt.max_tokens,
             completion_ids=(member + 1,) * tokens,
             logprobs=(0.0,) * tokens,
+            teacher_logprobs=(-1.0,) * tokens if config.algo.teacher else (),
             advantage=(-1.0) ** member,
         )
         for group in range(config.pipeline.prompts_per_step // config.learner.ranks)

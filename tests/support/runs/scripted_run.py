@@ -86,7 +86,7 @@ def train(tmp_path, monkeypatch):
             )
             await asyncio.gather(rewards.start(), verdicts.start())
             parts = {"pool": policy, "learner": policy, "policy": policy, "multi_turn": None, "audit": None}
-            parts["difference_limit"] = 1e-3
+            parts |= {"difference_limit": 1e-3, "teacher": None}
             yield SimpleNamespace(rewards=rewards, verdicts=verdicts, watch=asyncio.Event().wait, **parts)
             await asyncio.gather(rewards.close(), verdicts.close())
 

@@ -25,6 +25,7 @@ EDGES = (
     "measure.sft_trial",
     "measure.throughput.peak",
     "measure.throughput.peer",
+    "measure.throughput.peer_distil",
     "measure.throughput.peer_micro_batch",
     "measure.throughput.random_policy",
     "measure.throughput.sft_block",
@@ -59,6 +60,10 @@ EDGES = (
     "trainer.start.session",
     "trainer.start.settings",
     "trainer.start.sft_stage",
+    "trainer.teacher.actor",
+    "trainer.teacher.checks",
+    "trainer.teacher.engines",
+    "trainer.teacher.server",
     "trainer.weights",
 )
 """Modules and packages whose job is an engine."""

@@ -37,6 +37,7 @@ LAYOUTS = {
     "8 cards": f"{REFERENCE} cluster=split pipeline.prompts_per_step=8 learner.ranks=4 rollout.workers=4",
     "16 cards": f"{REFERENCE} cluster=nodes pipeline.prompts_per_step=16 learner.ranks=8 rollout.workers=8",
     "own database on 16 GB": f"{OWN} plan.gpu_memory_gib=16 pipeline.prompts_per_step=2",
+    "a student on 24 GB": "experiment=distil_qwen data.train=x plan.gpu_memory_gib=22.5",
 }
 
 

@@ -1,0 +1,1 @@
+"""On-policy distillation: the teacher of algo.teacher scores each token that the policy has sampled."""

@@ -1,0 +1,132 @@
+"""A teacher at the address of a vLLM server. It gets token ids, and its answers come from `prompt_logprobs`.
+
+A request that may succeed later is repeated, so the server may restart during a run. rewards/hosted/keys.py decides
+whether it gets a key.
+"""
+
+import asyncio
+import time
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager
+from typing import Any
+
+import httpx
+
+from conf.events import report
+from conf.notice import warn_once
+from conf.schema.endpoint import EndpointConfig
+from conf.terminal import visible
+from rewards.hosted.client import FIRST_PAUSE_S, LONGEST_PAUSE_S, QUOTED, open_http_client
+from rewards.hosted.keys import OPENAI_KEY, OPENAI_URL, read_key, warn_of_plain_http
+from trainer.batch.sequences import TrainingSequence
+from trainer.teacher.teacher import Reply, TeacherFailed, Tokens, pick_sampled
+
+AT_ONCE = 4
+"""Most requests at the same time. Each has a whole group."""
+MAY_PASS = frozenset((408, 429, 500, 502, 503, 504))
+
+
+class ServerAway(TeacherFailed):
+    """The server does not answer, or fails for now."""
+
+
+class TeacherServer:
+    """A `TeacherModel`. Call `start` first."""
+
+    def __init__(self, address: str, *, timeout_s: float, patience_s: float) -> None:
+        """`timeout_s` limits one request, and `patience_s` how long a failing one is repeated."""
+        self._root = address.rstrip("/").removesuffix("/v1")
+        endpoint = EndpointConfig(api=address, timeout_s=timeout_s)
+        if warning := warn_of_plain_http(endpoint):
+            warn_once(warning)
+        self._client, self._key = open_http_client(endpoint), read_key(endpoint)
+        self._patience_s, self._slots = patience_s, asyncio.Semaphore(AT_ONCE)
+        self._away_since: float | None = None
+        self.name = ""
+        """Of its model. Every request has it, so a server that comes back with another model refuses them."""
+        self.context: int | None = None
+        """Most tokens in a request, if the server says."""
+
+    async def start(self) -> None:
+        """Asks for the server's model. Its adapters are left aside. Raises TeacherFailed."""
+        listed = await self._ask("/v1/models", None)
+        with self._reading("a list of models"):
+            card = [card for card in listed["data"] if not card.get("parent")][0]
+            self.name, self.context = str(card["id"]), int(card.get("max_model_len") or 0) or None
+
+    async def tokenize(self, text: str) -> list[int]:
+        """Raises TeacherFailed."""
+        answer = await self._ask("/tokenize", {"model": self.name, "prompt": text, "add_special_tokens": False})
+        with self._reading("tokens"):
+            return list(answer["tokens"])
+
+    async def logprobs(self, sequences: Sequence[TrainingSequence]) -> list[list[float]]:
+        rows = [one.prompt_ids + one.completion_ids for one in sequences]
+        choices = await self._complete(rows, max_tokens=1, prompt_logprobs=0)
+        found = []
+        with self._reading("prompt_logprobs for each token"):
+            for one, choice in zip(sequences, choices, strict=True):
+                places = zip(one.completion_ids, choice["prompt_logprobs"][len(one.prompt_ids) :], strict=True)
+                found.append(pick_sampled(one, [float(entries[str(token)]["logprob"]) for token, entries in places]))
+        return found
+
+    async def complete(self, prompts: Sequence[Tokens], max_tokens: int) -> list[Reply]:
+        # Without the penalty, a model's generation_config.json would set one.
+        choices = await self._complete(prompts, max_tokens=max_tokens, repetition_penalty=1.0, return_token_ids=True)
+        with self._reading("token_ids"):
+            return [(tuple(choice["token_ids"]), choice["finish_reason"] == "stop") for choice in choices]
+
+    async def close(self) -> None:
+        await self._client.aclose()
+
+    async def _complete(self, prompts: Sequence[Tokens], **options: object) -> list[Any]:
+        answer = await self._ask("/v1/completions", {"model": self.name, "prompt": prompts, "temperature": 0} | options)
+        with self._reading("a choice for each prompt"):
+            by_index = {choice["index"]: choice for choice in answer["choices"]}
+            return [by_index[index] for index in range(len(prompts))]
+
+    async def _ask(self, route: str, body: dict[str, Any] | None) -> Any:
+        async with self._slots:
+            pause_s, deadline = FIRST_PAUSE_S, None
+            while True:
+                try:
+                    answer = await self._ask_once(route, body)
+                    break
+                except ServerAway as error:
+                    deadline = deadline or time.monotonic() + self._patience_s
+                    if time.monotonic() >= deadline:
+                        raise
+                    if self._away_since is None:
+                        self._away_since = time.monotonic()
+                        report("teacher_lost", "teacher", f"{error}; it is asked again for {self._patience_s:g} s")
+                await asyncio.sleep(pause_s)
+                pause_s = min(2 * pause_s, LONGEST_PAUSE_S)
+        if deadline is not None and self._away_since is not None:
+            seconds, self._away_since = time.monotonic() - self._away_since, None
+            report("teacher_back", "teacher", f"the teacher is back after {seconds:.1f} s", seconds=seconds)
+        return answer
+
+    async def _ask_once(self, route: str, body: dict[str, Any] | None) -> Any:
+        url = self._root + route
+        try:
+            response = await self._client.request("GET" if body is None else "POST", url, json=body)
+        except httpx.HTTPError as error:
+            raise ServerAway(f"the teacher at {url} does not answer ({type(error).__name__})") from None
+        status = response.status_code
+        if status in (401, 403):
+            raise TeacherFailed(
+                f"the teacher at {url} asks for a key: export it as {OPENAI_KEY}, with {OPENAI_URL}={self._root}/v1"
+            )
+        if status != 200:
+            said = response.text.replace(self._key, "...") if self._key else response.text
+            kind = ServerAway if status in MAY_PASS else TeacherFailed
+            raise kind(f"the teacher at {url} answers with status {status}: {visible(said.strip()[:QUOTED])}")
+        with self._reading("JSON"):
+            return response.json()
+
+    @contextmanager
+    def _reading(self, expected: str) -> Iterator[None]:
+        try:
+            yield
+        except (LookupError, TypeError, ValueError, AttributeError) as error:
+            raise TeacherFailed(f"the teacher at {self._root} does not answer with {expected}") from error

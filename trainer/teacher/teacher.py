@@ -1,0 +1,126 @@
+"""The teacher as a training uses it, wherever its model runs.
+
+A group leaves `Teacher.score` with a valid log-probability for every sampled token, or the run ends. These are the
+teacher's probabilities at temperature 1 over its whole vocabulary, after the student's own prompt.
+"""
+
+import asyncio
+from collections import defaultdict
+from collections.abc import Callable, Sequence
+from dataclasses import replace
+from itertools import islice
+from typing import Protocol
+
+from conf.schema.rollout import SamplingConfig
+from rollout.carriers import Completion, Group, ScoredGroup, Trajectory
+from rollout.errors import RolloutError
+from trainer.batch.batcher import list_sequences
+from trainer.batch.sequences import TrainingSequence
+
+Tokens = tuple[int, ...]
+Reply = tuple[Tokens, bool]
+"""The tokens of a greedy reply, and whether the teacher ended it itself."""
+IMPOSSIBLE = -9999.0
+"""A vLLM server writes this for the logarithm of 0."""
+ROUNDING = 1e-3
+
+
+class TeacherFailed(RolloutError):
+    """The teacher gave no usable answer, also after further tries."""
+
+
+class TeacherModel(Protocol):
+    """The teacher's model in an actor or on a server. It repeats a call that may succeed later. Raises TeacherFailed.
+
+    >>> (logprobs,) = await model.logprobs([sequence])  # doctest: +SKIP
+    """
+
+    async def logprobs(self, sequences: Sequence[TrainingSequence]) -> list[list[float]]:
+        """The log-probability of each sampled token, nats."""
+        ...
+
+    async def complete(self, prompts: Sequence[Tokens], max_tokens: int) -> list[Reply]: ...
+
+    async def close(self) -> None: ...
+
+
+def pick_sampled(sequence: TrainingSequence, of_completion: Sequence[float]) -> list[float]:
+    """Of one value for each token after the prompt, those of the sampled tokens."""
+    return [value for start, end in sequence.sampled_spans for value in of_completion[start:end]]
+
+
+def check_logprobs(sequence: TrainingSequence, values: Sequence[float]) -> None:
+    """Raises TeacherFailed unless there is a log-probability for each sampled token."""
+    if len(values) != sequence.sampled_tokens:
+        raise TeacherFailed(f"the teacher gave {len(values)} log-probabilities for {sequence.sampled_tokens} tokens")
+    for value in values:
+        if not IMPOSSIBLE < value <= ROUNDING:
+            raise TeacherFailed(
+                f"the teacher gave a token the log-probability {value:g}: its weights are damaged, its number format "
+                "is too small, or its server returns logits"
+            )
+
+
+class Teacher:
+    """Scores the policy's groups, and is the `Sampler` of its own greedy answers."""
+
+    def __init__(self, model: TeacherModel, decode: Callable[[Sequence[Sequence[int]]], list[str]]) -> None:
+        self._model, self._decode = model, decode
+        self._turn = asyncio.Lock()
+        self._waiting: defaultdict[int, dict[str, Tokens]] = defaultdict(dict)
+        """By token budget, the prompts of the requests that were not sent yet."""
+        self._replies: dict[str, Reply] = {}
+
+    async def score(self, group: Group) -> Group:
+        """The group with `Turn.teacher_logprobs`. Equal completions are scored once. Raises TeacherFailed."""
+        sequences = list_sequences(group)
+        distinct = {_name_tokens(one): one for one in sequences if one.sampled_tokens}
+        answers = await self._model.logprobs(list(distinct.values())) if distinct else []
+        found = dict(zip(distinct, answers, strict=True))
+        for name, values in found.items():
+            check_logprobs(distinct[name], values)
+        in_order = (value for one in sequences if one.sampled_tokens for value in found[_name_tokens(one)])
+
+        def fill_turns(trajectory: Trajectory) -> Trajectory:
+            turns = [
+                replace(turn, teacher_logprobs=tuple(islice(in_order, len(turn.completion.token_ids))))
+                for turn in trajectory.turns
+            ]
+            return replace(trajectory, turns=tuple(turns))
+
+        return replace(group, trajectories=tuple(map(fill_turns, group.trajectories)))
+
+    async def sample(self, prompt_ids: Tokens, *, id: str, n: int, sampling: SamplingConfig) -> tuple[Completion, ...]:
+        """Requests that wait at the same time are answered in one batch. Raises TeacherFailed."""
+        assert sampling.temperature == 0, "a teacher only answers greedily"
+        budget = sampling.max_tokens
+        self._waiting[budget][id] = prompt_ids
+        async with self._turn:
+            if id not in self._replies:
+                batch = dict(self._waiting[budget])
+                replies = await self._model.complete(list(batch.values()), budget)
+                self._replies.update(zip(batch, replies, strict=True))
+                self._waiting[budget] = {name: ids for name, ids in self._waiting[budget].items() if name not in batch}
+        tokens, has_ended = self._replies.pop(id)
+        completion = Completion(
+            text=self._decode([tokens])[0],
+            token_ids=tokens,
+            logprobs=(),
+            version_spans=((0, 0),),
+            finish_reason="stop" if has_ended else "length",
+        )
+        return (completion,) * n
+
+
+def _name_tokens(sequence: TrainingSequence) -> tuple[object, ...]:
+    return sequence.completion_ids, sequence.turns
+
+
+def measure_distance(groups: Sequence[ScoredGroup]) -> dict[str, float]:
+    """The metric of the reverse KL divergence, by the estimator k1; empty without a teacher."""
+    turns = [turn for one in groups for episode in one.group.trajectories for turn in episode.turns]
+    taught = [turn for turn in turns if turn.teacher_logprobs]
+    if not taught:
+        return {}
+    distance = sum(sum(turn.completion.logprobs) - sum(turn.teacher_logprobs) for turn in taught)
+    return {"policy/kl_teacher": distance / sum(len(turn.teacher_logprobs) for turn in taught)}
