@@ -6,6 +6,7 @@ from collections.abc import Container, Iterator, Sequence
 from dataclasses import dataclass
 from functools import cached_property
 from itertools import pairwise
+from statistics import median_low
 from typing import Literal
 
 from duckdb import DuckDBPyConnection
@@ -52,6 +53,8 @@ class Sampled:
     """Rows of the sample that have the value of an earlier row, and are no copy of it."""
     is_running: bool
     """Each row has another number, with hardly a gap."""
+    gap: int
+    """The median distance between its numbers."""
     density: float
     """The chance that a number of its range is one of its values. It is 1 for texts and days."""
 
@@ -134,6 +137,7 @@ def _sample_table(
             distinct=len(values),
             repeats=len(set(filled)) - len(values) if filled else len(values),
             is_running=is_gapless and len(values) == len(set(filled)),
+            gap=_find_usual_gap(numbers),
             density=density,
         )
         is_row_number = is_gapless and numbers[0] <= 1 and _UNNAMED.fullmatch(column.name) is not None
@@ -164,6 +168,10 @@ def _find_kind(column: Column, values: Sequence[str], numbers: Sequence[int]) ->
     return "text" if max(map(len, values)) <= LONGEST else None
 
 
+def _find_usual_gap(numbers: Sequence[int]) -> int:
+    return median_low([later - earlier for earlier, later in pairwise(numbers)] or [1])
+
+
 def _measure_density(
     connection: DuckDBPyConnection, table: Table, column: Column, numbers: Sequence[int], is_complete: bool
 ) -> float:
@@ -172,7 +180,7 @@ def _measure_density(
     if not gaps:
         return 1.0
     step = math.gcd(*gaps)
-    density = step / sorted(gaps)[(len(gaps) - 1) // 2]
+    density = step / _find_usual_gap(numbers)
     if is_complete or density == 1:
         return density
     # The first rows of a shuffled table leave gaps that the later ones fill.

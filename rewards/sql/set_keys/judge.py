@@ -133,7 +133,8 @@ class Judge:
             return False
         if low >= HIGH_START * (high - low) and (link.is_whole or link.coverage >= 0.25):
             return True
-        bits = min(MOST_BITS_A_VALUE, -math.log2(parent.density))
+        chance = max(parent.density, self._linker.measure_chance(child, parent))
+        bits = min(MOST_BITS_A_VALUE, -math.log2(chance))
         strays = link.values - link.found_values
         return bits * (link.found_values - strays) >= LEAST_BITS
 

@@ -134,6 +134,19 @@ class Linker:
         number = f"TRY_CAST({identifier(column.column.name)} AS BIGINT)"
         return self._read(f"SELECT min({number}), max({number}) FROM {identifier(column.table.name)}")
 
+    def measure_chance(self, child: Sampled, parent: Sampled) -> float:
+        """The share of wrong numbers that the parent has too: those 1, or its usual gap, above the child's. It may be
+        dense only where these lie.
+        """
+        own, other = (f"TRY_CAST({identifier(one.column.name)} AS BIGINT)" for one in (child, parent))
+        first = f"SELECT {own} AS v FROM {identifier(child.table.name)} WHERE {own} IS NOT NULL LIMIT {LOOKED_UP_ROWS}"
+        shares: list[float] = []
+        for shift in {1, parent.gap}:
+            wrong = f"SELECT DISTINCT CAST(v AS HUGEINT) + {shift} FROM ({first})"
+            found = f"SELECT count(DISTINCT {other}) FROM {identifier(parent.table.name)} WHERE {other} IN ({wrong})"
+            shares += self._read(f"SELECT ({found}) / greatest(1, (SELECT count(*) FROM ({wrong})))")
+        return float(max(shares))
+
     def accept(self, link: Link) -> Finding:
         """The link as a key, with its flaws."""
         _, repeats, copies = self.count_repeats([other for _, other in link.pairs])

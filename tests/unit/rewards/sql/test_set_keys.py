@@ -127,6 +127,12 @@ def test_a_table_whose_other_ids_disagree_extends_no_other(write):
     assert list_keys(write({"results: resultId race lap": results, "sprints: resultId race points": sprints})) == []
 
 
+@pytest.mark.parametrize("amounts", [range(1, 13), (100, 500, 800, 1000)])
+def test_amounts_are_no_key_to_a_table_that_is_dense_where_they_lie(write, amounts):
+    jobs = label([*range(1, 50), *range(60, 9000, 20)])
+    assert list_keys(write({"jobs: job_id label": jobs, "cards: line amount": refer(amounts)})) == []
+
+
 def test_a_table_refers_to_itself(write):
     staff = [(1, "Ann", None), (2, "Bo", 1), (3, "Cy", 1), (4, "Di", 2), (5, "Ed", 2)]
     assert list_keys(write({"staff: id name boss_id": staff})) == ["staff.boss_id = staff.id"]

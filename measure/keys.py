@@ -1,0 +1,146 @@
+"""Measures the keys that are inferred for folders of CSV files: `python -m measure.keys DATA HALF`.
+
+DATA holds spider_full, movie_3 and works_cycles. Each database with rows is written as a folder, which loses its keys.
+Spider's are sorted by name, the other two follow, and every second database is set aside.
+
+A declared key counts if the rows obey it: it has a value, and each value finds exactly one row. A found key that is
+not declared needs a label in the file of --labels, and counts as false without one.
+"""
+
+import argparse
+import csv
+import json
+import logging
+import sqlite3
+import sys
+from collections.abc import Sequence
+from contextlib import closing
+from pathlib import Path
+from tempfile import TemporaryDirectory
+
+from conf.events import FILE_NOTES
+from conf.reading import EARLIER_READING, READING, Reading, restoring_reading, use_reading
+from conf.terminal import aligned, say
+from rewards.sql.dialect import dialect_named
+from rewards.sql.keys import Key, declared_keys, read_keys
+from rewards.sql.repair.keys import describe_key
+from rewards.sql.schema import DatabaseUnreadable, identifier
+
+HALVES = ("development", "aside")
+READINGS = (EARLIER_READING, READING)
+LABELS = Path(__file__).parents[1] / "docs" / "results" / "keys.json"
+SQLITE, DUCKDB = dialect_named("sqlite"), dialect_named("duckdb")
+
+
+def list_databases(data: Path, half: str) -> list[Path]:
+    spider = sorted((data / "spider_full" / "database").glob("*/*.sqlite"))
+    others = [data / name / f"{name}.sqlite" for name in ("movie_3", "works_cycles")]
+    return [database for database in (*spider, *others) if _has_rows(database)][HALVES.index(half) :: 2]
+
+
+def _connect(database: Path) -> closing[sqlite3.Connection]:
+    connection = sqlite3.connect(f"{database.absolute().as_uri()}?immutable=1", uri=True)
+    connection.text_factory = lambda text: text.decode(errors="replace")
+    return closing(connection)
+
+
+def _list_tables(database: Path) -> list[str]:
+    return [table.name for table in SQLITE.schema(str(database)).tables if table.kind == "table"]
+
+
+def _has_rows(database: Path) -> bool:
+    with _connect(database) as connection:
+        firsts = (connection.execute(f"SELECT 1 FROM {identifier(name)}") for name in _list_tables(database))
+        return any(rows.fetchone() for rows in firsts)
+
+
+def write_folder(database: Path, folder: Path) -> Path:
+    """One CSV file for each table. Bytes are written as their first hexadecimal digits."""
+    folder.mkdir(parents=True, exist_ok=True)
+    with _connect(database) as connection:
+        for name in _list_tables(database):
+            rows = connection.execute(f"SELECT * FROM {identifier(name)}")
+            with open(folder / f"{name}.csv", "w", newline="", encoding="utf-8") as file:
+                writer = csv.writer(file)
+                writer.writerow(column[0] for column in rows.description)
+                writer.writerows([cell[:32].hex() if isinstance(cell, bytes) else cell for cell in row] for row in rows)
+    return folder
+
+
+def is_obeyed(key: Key, database: Path) -> bool:
+    """A CSV file does not tell an empty text from NULL."""
+    if key.child == key.parent and all(own == other for own, other in key.columns):
+        return False
+    filled = " AND ".join(f"child.{identifier(own)} <> ''" for own, _ in key.columns)
+    equal = " AND ".join(f"child.{identifier(own)} = parent.{identifier(other)}" for own, other in key.columns)
+    met = f"SELECT count(parent.rowid) AS partners FROM {identifier(key.child)} AS child"
+    met += f" LEFT JOIN {identifier(key.parent)} AS parent ON {equal} WHERE {filled} GROUP BY child.rowid"
+    with _connect(database) as connection:
+        return connection.execute(f"SELECT min(partners), max(partners) FROM ({met})").fetchone() == (1, 1)
+
+
+def score(database: Path, found: Sequence[Key], labels: dict[str, bool]) -> dict[str, list[str]]:
+    """The keys of one database as texts, by what became of them. Either direction counts as the same key."""
+    declared = {key.equalities: key for key in declared_keys(SQLITE.schema(str(database)))}
+    obeyed = [key for key in declared.values() if is_obeyed(key, database)]
+    equalities = {key.equalities for key in found}
+    undeclared = [_write_key(database, key) for key in found if key.equalities not in declared]
+    return {
+        "obeyed": [_write_key(database, key) for key in obeyed],
+        "missed": [_write_key(database, key) for key in obeyed if key.equalities not in equalities],
+        "found": [_write_key(database, key) for key in found],
+        "undeclared": undeclared,
+        "false": [text for text in undeclared if not labels.get(text)],
+        "unlabelled": [text for text in undeclared if text not in labels],
+    }
+
+
+def _write_key(database: Path, key: Key) -> str:
+    return f"{database.stem}: {describe_key(key).lower()}"
+
+
+def infer(folder: Path, reading: Reading) -> Sequence[Key]:
+    """A folder that is refused has no keys, and is named."""
+    with restoring_reading():
+        use_reading(reading)
+        try:
+            return read_keys(str(folder), DUCKDB)
+        except DatabaseUnreadable as error:
+            say(f"reading {reading}: {error}")
+            return ()
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("data", type=Path)
+    parser.add_argument("half", choices=HALVES)
+    parser.add_argument("--labels", type=Path, default=LABELS)
+    parser.add_argument("--output", type=Path, help="a JSON file for the single keys")
+    arguments = parser.parse_args()
+    logging.getLogger(FILE_NOTES).setLevel(logging.ERROR)
+    labelled = json.loads(arguments.labels.read_text())["labels"]
+    labels = dict.fromkeys(labelled["true"], True) | dict.fromkeys(labelled["false"], False)
+
+    databases = list_databases(arguments.data, arguments.half)
+    results: dict[str, dict[str, list[str]]] = {reading: {} for reading in READINGS}
+    with TemporaryDirectory(prefix="quorum-keys-") as scratch:
+        for database in databases:
+            folder = write_folder(database, Path(scratch, database.stem))
+            for reading in READINGS:
+                for outcome, keys in score(database, infer(folder, reading), labels).items():
+                    results[reading].setdefault(outcome, []).extend(keys)
+    if arguments.output:
+        arguments.output.write_text(json.dumps(results, indent=1))
+    header = ["reading", "databases", "obeyed", "of these found", "found", "false", "of these unlabelled"]
+    rows = [[reading, str(len(databases)), *_summarise(keys)] for reading, keys in results.items()]
+    sys.stdout.writelines(f"{line}\n" for line in aligned([header, *rows]))
+
+
+def _summarise(keys: dict[str, list[str]]) -> list[str]:
+    obeyed, missed, found, false = (len(keys[outcome]) for outcome in ("obeyed", "missed", "found", "false"))
+    recalled = f"{obeyed - missed} ({1 - missed / obeyed:.1%})"
+    return [str(obeyed), recalled, str(found), f"{false} ({false / found:.1%})", str(len(keys["unlabelled"]))]
+
+
+if __name__ == "__main__":
+    main()
