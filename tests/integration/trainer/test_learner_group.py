@@ -19,7 +19,7 @@ from conf.schema.stages import ClusterConfig
 from rollout.cluster import local_ray
 from tests.support.models.tiny_qwen2 import tiny_qwen2
 from trainer.batch.sequences import TrainingSequence
-from trainer.learner.group import LearnerGroup, _one
+from trainer.learner.group import LearnerGroup
 from trainer.learner.spec import LearnerLost, LearnerNotStarted, LearnerSpec, LearnerStalled, PolicyNotLoadable
 from trainer.weights.sender import sender_factory
 
@@ -61,7 +61,7 @@ def test_an_actor_that_cannot_start_says_what_its_constructor_raised() -> None:
             pass
 
     with pytest.raises(LearnerNotStarted, match="^learner rank 0 cannot start: ImportError: No module named nowhere$"):
-        asyncio.run(_one(0, "starting", ray.remote(Broken).remote().alive.remote()))
+        asyncio.run(LearnerGroup(None, None)._answer(0, "starting", ray.remote(Broken).remote().alive.remote()))
 
 
 def test_workers_import_this_code_whatever_lies_in_the_working_directory() -> None:
