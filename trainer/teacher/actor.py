@@ -30,7 +30,7 @@ from trainer.batch.sequences import TrainingSequence
 from trainer.learner.actor import WAIT_POLICY
 from trainer.learner.spec import LearnerSpec
 from trainer.teacher.source import CHUNK_TOKENS, count_context, uses_passes
-from trainer.teacher.teacher import Reply, TeacherFailed, Tokens
+from trainer.teacher.teacher import Reply, TeacherFailed, Tokens, report_return
 
 _ERRORS = CallErrors(own=QuorumError, failed=TeacherFailed, not_started=TeacherFailed, lost=TeacherFailed)
 
@@ -144,9 +144,7 @@ class RayTeacher:
                         raise TeacherFailed(f"{error} (rollout.max_restarts={self._limits.max_restarts})") from error
                     lost_at = lost_at or time.monotonic()
                     report("teacher_lost", "teacher", f"{error}; a new one starts")
-        if lost_at is not None:
-            seconds = time.monotonic() - lost_at
-            report("teacher_back", "teacher", f"the teacher is back after {seconds:.1f} s", seconds=seconds)
+        report_return(lost_at)
         return list(found)
 
     async def _wait(self, call: Any, doing: str, setting: str, limit_s: float) -> Any:

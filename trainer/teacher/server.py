@@ -19,10 +19,8 @@ from conf.terminal import visible
 from rewards.hosted.client import FIRST_PAUSE_S, LONGEST_PAUSE_S, QUOTED, open_http_client
 from rewards.hosted.keys import OPENAI_KEY, OPENAI_URL, read_key, warn_of_plain_http
 from trainer.batch.sequences import TrainingSequence
-from trainer.teacher.teacher import Reply, TeacherFailed, Tokens, pick_sampled
+from trainer.teacher.teacher import Reply, TeacherFailed, Tokens, pick_sampled, report_return
 
-AT_ONCE = 4
-"""Most requests at the same time. Each has a whole group."""
 MAY_PASS = frozenset((408, 429, 500, 502, 503, 504))
 
 
@@ -40,8 +38,7 @@ class TeacherServer:
         if warning := warn_of_plain_http(endpoint):
             warn_once(warning)
         self._client, self._key = open_http_client(endpoint), read_key(endpoint)
-        self._patience_s, self._slots = patience_s, asyncio.Semaphore(AT_ONCE)
-        self._away_since: float | None = None
+        self._patience_s = patience_s
         self.name = ""
         """Of its model. Every request has it, so a server that comes back with another model refuses them."""
         self.context: int | None = None
@@ -86,24 +83,20 @@ class TeacherServer:
             return [by_index[index] for index in range(len(prompts))]
 
     async def _ask(self, route: str, body: dict[str, Any] | None) -> Any:
-        async with self._slots:
-            pause_s, deadline = FIRST_PAUSE_S, None
-            while True:
-                try:
-                    answer = await self._ask_once(route, body)
-                    break
-                except ServerAway as error:
-                    deadline = deadline or time.monotonic() + self._patience_s
-                    if time.monotonic() >= deadline:
-                        raise
-                    if self._away_since is None:
-                        self._away_since = time.monotonic()
-                        report("teacher_lost", "teacher", f"{error}; it is asked again for {self._patience_s:g} s")
-                await asyncio.sleep(pause_s)
-                pause_s = min(2 * pause_s, LONGEST_PAUSE_S)
-        if deadline is not None and self._away_since is not None:
-            seconds, self._away_since = time.monotonic() - self._away_since, None
-            report("teacher_back", "teacher", f"the teacher is back after {seconds:.1f} s", seconds=seconds)
+        pause_s, lost_at = FIRST_PAUSE_S, None
+        while True:
+            try:
+                answer = await self._ask_once(route, body)
+                break
+            except ServerAway as error:
+                if lost_at is None and self._patience_s:
+                    report("teacher_lost", "teacher", f"{error}; it is asked again for {self._patience_s:g} s")
+                lost_at = lost_at or time.monotonic()
+                if time.monotonic() - lost_at >= self._patience_s:
+                    raise
+            await asyncio.sleep(pause_s)
+            pause_s = min(2 * pause_s, LONGEST_PAUSE_S)
+        report_return(lost_at)
         return answer
 
     async def _ask_once(self, route: str, body: dict[str, Any] | None) -> Any:

@@ -4,18 +4,20 @@ A group leaves `Teacher.score` with a valid log-probability for every sampled to
 teacher's probabilities at temperature 1 over its whole vocabulary, after the student's own prompt.
 """
 
-import asyncio
-from collections import defaultdict
+import time
 from collections.abc import Callable, Sequence
 from dataclasses import replace
+from functools import partial
 from itertools import islice
 from typing import Protocol
 
+from conf.events import report
 from conf.schema.rollout import SamplingConfig
 from rollout.carriers import Completion, Group, ScoredGroup, Trajectory
 from rollout.errors import RolloutError
 from trainer.batch.batcher import list_sequences
 from trainer.batch.sequences import TrainingSequence
+from trainer.teacher.batches import Batches
 
 Tokens = tuple[int, ...]
 Reply = tuple[Tokens, bool]
@@ -44,6 +46,13 @@ class TeacherModel(Protocol):
     async def close(self) -> None: ...
 
 
+def report_return(lost_at: float | None) -> None:
+    """After a call that has succeeded. `lost_at`: time.monotonic() at its first failure, if it had one."""
+    if lost_at is not None:
+        seconds = time.monotonic() - lost_at
+        report("teacher_back", "teacher", f"the teacher is back after {seconds:.1f} s", seconds=seconds)
+
+
 def pick_sampled(sequence: TrainingSequence, of_completion: Sequence[float]) -> list[float]:
     """Of one value for each token after the prompt, those of the sampled tokens."""
     return [value for start, end in sequence.sampled_spans for value in of_completion[start:end]]
@@ -66,16 +75,15 @@ class Teacher:
 
     def __init__(self, model: TeacherModel, decode: Callable[[Sequence[Sequence[int]]], list[str]]) -> None:
         self._model, self._decode = model, decode
-        self._turn = asyncio.Lock()
-        self._waiting: defaultdict[int, dict[str, Tokens]] = defaultdict(dict)
-        """By token budget, the prompts of the requests that were not sent yet."""
-        self._replies: dict[str, Reply] = {}
+        self._scoring = Batches(model.logprobs)
+        self._answering: dict[int, Batches[Tokens, Reply]] = {}
+        """By token budget."""
 
     async def score(self, group: Group) -> Group:
         """The group with `Turn.teacher_logprobs`. Equal completions are scored once. Raises TeacherFailed."""
         sequences = list_sequences(group)
         distinct = {_name_tokens(one): one for one in sequences if one.sampled_tokens}
-        answers = await self._model.logprobs(list(distinct.values())) if distinct else []
+        answers = await self._scoring.ask(list(distinct.values())) if distinct else []
         found = dict(zip(distinct, answers, strict=True))
         for name, values in found.items():
             check_logprobs(distinct[name], values)
@@ -91,17 +99,11 @@ class Teacher:
         return replace(group, trajectories=tuple(map(fill_turns, group.trajectories)))
 
     async def sample(self, prompt_ids: Tokens, *, id: str, n: int, sampling: SamplingConfig) -> tuple[Completion, ...]:
-        """Requests that wait at the same time are answered in one batch. Raises TeacherFailed."""
+        """Raises TeacherFailed."""
         assert sampling.temperature == 0, "a teacher only answers greedily"
         budget = sampling.max_tokens
-        self._waiting[budget][id] = prompt_ids
-        async with self._turn:
-            if id not in self._replies:
-                batch = dict(self._waiting[budget])
-                replies = await self._model.complete(list(batch.values()), budget)
-                self._replies.update(zip(batch, replies, strict=True))
-                self._waiting[budget] = {name: ids for name, ids in self._waiting[budget].items() if name not in batch}
-        tokens, has_ended = self._replies.pop(id)
+        batches = self._answering.setdefault(budget, Batches(partial(self._model.complete, max_tokens=budget)))
+        ((tokens, has_ended),) = await batches.ask([prompt_ids])
         completion = Completion(
             text=self._decode([tokens])[0],
             token_ids=tokens,

@@ -75,8 +75,11 @@ def find_teacher(driver):
 
 def test_adapters_approach_a_teacher_that_is_killed_during_a_step(tmp_path):
     steps, run, log = 30, tmp_path / "runs" / "taught", tmp_path / "log.txt"
-    write_model(tmp_path / "student", seed=0, initializer_range=0.02)
-    own = [f"algo.teacher={write_model(tmp_path / 'large', seed=1)}", "run.name=taught", f"pipeline.steps={steps}"]
+    # Adapters cannot change the output layer, so this teacher has the student's, and other preferences.
+    teacher_model = AutoModelForCausalLM.from_pretrained(write_model(tmp_path / "student", seed=0))
+    teacher_model.model.layers[-1].self_attn.v_proj.bias.data.normal_(std=10.0)
+    teacher_model.save_pretrained(write_model(tmp_path / "large", seed=0))
+    own = [f"algo.teacher={tmp_path / 'large'}", "run.name=taught", f"pipeline.steps={steps}"]
     own += ["rollout.workers=1", "rollout.group_size=8", "rollout.engine.kv_cache_gib=0.25", "learner.threads=1"]
     own += ["learner.lora.rank=8", "learner.learning_rate=0.01", "pipeline.prompts_per_step=2", "evaluation.n=0"]
     own += ["pipeline.max_staleness=1", "logging.progress=plain"]

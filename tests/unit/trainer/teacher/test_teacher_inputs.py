@@ -2,6 +2,7 @@
 
 import json
 from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
 
@@ -10,6 +11,7 @@ from conf.load import load
 from conf.schema.data import JsonlData
 from conf.schema.root import TrainConfig
 from operate.jobs.inputs import gather_inputs
+from operate.jobs.service_paths import locate_runs
 from operate.jobs.settings import KINDS, prepare
 from operate.jobs.submit import stage
 from rollout.shape import shape_of
@@ -127,3 +129,10 @@ def test_a_job_gets_the_folder_of_a_teacher_and_the_databases_of_questions_witho
     inputs = gather_inputs(config, left_out=["sft.cache"])
     assert {"large/model.safetensors", "large/tokenizer.json", "dogs.sqlite"} <= inputs.files.keys()
     assert inputs.write_settings("/head/inputs")["algo.teacher"] == "/head/inputs/large"
+
+
+def test_the_service_locates_a_teacher_that_is_one_of_its_runs_and_leaves_a_server_alone():
+    service = SimpleNamespace(locate_run=lambda run: f"/head/runs/{run.run}")
+    located = locate_runs(configure(*QWEN, "algo.teacher=http://127.0.0.1:8266/runs/large@best"), service)
+    assert (located.settings, located.after) == ({"algo.teacher": "/head/runs/large@best"}, ("large",))
+    assert locate_runs(configure(*QWEN, f"algo.teacher={SERVER}"), service).settings == {}

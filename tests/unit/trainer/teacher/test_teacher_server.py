@@ -107,7 +107,7 @@ def test_each_turn_gets_the_probabilities_of_its_own_context(server):
 
 def test_questions_without_an_answer_and_equal_rewards_teach_through_an_outage(tmp_path, server, train):
     settings = [*write_questions(tmp_path, labelled=2, unlabelled=4), f"algo.teacher={server.address}", "resume=auto"]
-    server.failures = [None, None, None, 0]  # after the probe, the validation and one group
+    server.failures = [None, None, None, 0, 503]  # after the probe, the validation and one batch
     student = train(*settings)
     train(*settings, "pipeline.steps=3")
 
