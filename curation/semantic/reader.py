@@ -14,7 +14,9 @@ from rollout.semantic.model import SemanticModel
 
 
 def read_edited(file: Path, schema: DatabaseSchema, dialect: Dialect) -> SemanticModel:
-    """Without the joins that the file has removed. Raises QuorumError if the file is no model, or does not fit the schema."""
+    """Without the joins that the file has removed. Raises QuorumError if the file is no model, or does
+    not fit the schema.
+    """
     try:
         parts = read_parts(file)
         removed = {join.equalities for join in Stated(not_joins=parts.pop("not_joins", ())).not_joins}
