@@ -96,7 +96,7 @@ def open_partner(model: AskedModel, *, seed: int = 0) -> Proposer | None:
     """Returns the second model of a pair, which loads with its first question. Says why, if it cannot run here.
     Raises QuorumError.
     """
-    return model.partner and _open_beside(model, model.partner, seed)
+    return None if model.partner is None else _open_beside(model, model.partner, seed)
 
 
 def open_defaults(model: AskedModel, *, seed: int = 0) -> list[Proposer]:
