@@ -185,8 +185,8 @@ class Weighed:
         if self.line_up is None:
             return "The default models add nothing, and are not asked." if self.compared else ""
         own = ["the trained model"] * (self.line_up.trained > 0) + ["retrieval"] * self.line_up.lookup
-        *others, last = [*own, *self.line_up.defaults]
-        names = f"{', '.join(others)} and {last}" if others else last
+        asked = [*own, *self.line_up.defaults]
+        names = " and ".join(filter(None, (", ".join(asked[:-1]), asked[-1])))
         unused = (
             "" if self.line_up.trained else " Your questions show no gain by the trained model, so it is not asked."
         )
