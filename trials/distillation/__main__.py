@@ -49,6 +49,8 @@ def _name_run(given: Namespace, name: str) -> list[str]:
 def _score(given: Namespace, name: str, model: str | Path) -> str:
     """Returns the folder of the model's greedy answers to the dev questions."""
     output = given.folder / f"dev-{name}"
+    if (output / "scores.json").is_file():
+        return str(output)
     places = {"data.root": given.spider, "data.questions": given.dev, "model.path": model, "output": output}
     written = (f"{setting}={quoted(str(value))}" for setting, value in places.items())
     _run("benchmarks.spider", *written, "engine.dtype=float32", "sampling.n=1", "sampling.temperature=0")
@@ -66,7 +68,7 @@ def _measure_students(given: Namespace) -> None:
 
 def _measure_controls(given: Namespace) -> None:
     scored = [given.folder / f"dev-student-{seed}" for seed in range(given.seeds)]
-    if not all(folder.is_dir() for folder in scored):
+    if not all((folder / "scores.json").is_file() for folder in scored):
         raise QuorumError(f"{given.folder} lacks the students' scores: run the stage `student` first")
     spent = given.folder / "teacher_minutes.txt"
     if not spent.is_file():

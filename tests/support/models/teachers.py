@@ -15,6 +15,7 @@ from tests.support.models.tiny_qwen2 import tiny_qwen2
 from tests.support.prompts.byte_tokenizer import byte_tokenizer
 from trainer.batch.sequences import TrainingSequence
 
+GOLD = "SELECT age FROM dog"
 SHAPE = {"vocab_size": 288, "hidden_size": 64, "intermediate_size": 64, "num_attention_heads": 2}
 
 
@@ -28,7 +29,7 @@ def write_questions(place: Path, labelled: int = 0, unlabelled: int = 8) -> list
     """Returns the settings of a training on them, with the student in place/student."""
     with closing(sqlite3.connect(place / "dogs.sqlite")) as connection:
         connection.executescript("CREATE TABLE IF NOT EXISTS dog (age INT); INSERT INTO dog VALUES (7)")
-    gold = {"sql": "SELECT age FROM dog"}
+    gold = {"sql": GOLD}
     train = [
         {"id": f"q{n}", "question": f"Age {n}?", **(gold if n < labelled else {})} for n in range(labelled + unlabelled)
     ]
@@ -68,7 +69,7 @@ def continue_greedily(model, prompt: list[int], count: int) -> list[int]:
 
 
 class MockVllm(ThreadingHTTPServer):
-    """Tests change its attributes."""
+    """It scores with a model, and its greedy answer is GOLD. Tests change its attributes."""
 
     def __init__(self, folder: Path) -> None:
         super().__init__(("127.0.0.1", 0), _Handler)
@@ -91,7 +92,7 @@ class MockVllm(ThreadingHTTPServer):
 
     def _choose(self, prompt: list[int], body: dict) -> dict:
         if "prompt_logprobs" not in body:
-            return {"token_ids": continue_greedily(self.model, prompt, body["max_tokens"]), "finish_reason": "length"}
+            return {"token_ids": self.tokenizer.encode(f"{GOLD}<|e|>"), "finish_reason": "stop"}
         self.scored_rows += 1
         pairs = zip(prompt[1:], score_tokens(self.model, prompt), strict=True)
         entries = [None, *({str(token): {"logprob": value + self.logprob_shift, "rank": 1}} for token, value in pairs)]

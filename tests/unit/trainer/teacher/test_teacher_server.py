@@ -72,7 +72,7 @@ def train(tmp_path, monkeypatch):
     short += ["evaluation.n=0", "reward=binary", "checkpoint.every=1"]
 
     def run(*settings):
-        trainer.run.run(load(TrainConfig, "train", [*settings[:12], *short, *settings[12:]]))
+        trainer.run.run(load(TrainConfig, "train", [*short, *settings]))
         return student
 
     return run
@@ -122,7 +122,7 @@ def test_questions_without_an_answer_and_equal_rewards_teach_through_an_outage(t
     distances = [row["policy/kl_teacher"] for row in metrics if "policy/kl_teacher" in row]
     assert distances[0] == pytest.approx(-0.5 - sum(expected[:4]) / 4, rel=1e-4)
     assert not any(row.get("reward/unscorable_data") for row in metrics)
-    assert {row.get("eval/teacher_ex") for row in metrics if "eval/greedy_ex" in row} == {0.0}
+    assert {row.get("eval/teacher_ex") for row in metrics if row.get("eval/greedy_ex") == 0} == {1.0}
     assert [row["kind"] for row in read(tmp_path, "events")] == ["teacher_lost", "teacher_back", "resumed"]
     report = (tmp_path / "runs" / "run" / "report.html").read_text()
     assert all(words in report for words in ("Distance to the teacher", "Student and teacher", "s accuracy"))
