@@ -33,6 +33,7 @@ from rollout.tasks.check import check_golds
 from rollout.tasks.heldout import hold_out_share
 from rollout.tasks.jsonl import FIELDS, NEEDED, read_tasks
 from rollout.tasks.records import Loaded
+from rollout.typed import MOST_WHOLE
 from selection.lookup import KnownQuestion
 from selection.meaning.contrasts import make_contrasts
 from selection.meaning.outline import Names
@@ -43,9 +44,9 @@ TOLD_TOGETHER = 500
 GROWN_PER_COLUMN = 4
 FITTING = 650
 """Questions over which SFT makes its passes in the recipe's time."""
-FITTING_FEW, MADE_PER_OWN, LEAST_MADE = 200, 2, 32
-"""The same for the larger start of experiment=few_questions. Many templates would drown a few questions, so there are
-only so many for each, or so many in all."""
+FITTING_FEW, LEAST_MADE = 200, 32
+"""The same for experiment=few_questions, whose start is larger. Many templates would drown a few questions, so there is
+at most one for each, or so many in all."""
 CONTRAST_SHARES = (0.04, 0.25)
 """The fewest and the most contrast questions for each training question."""
 LEAST_EXECUTORS = 2
@@ -151,7 +152,7 @@ def cover_gaps(
     heldout: Sequence[Usable],
     config: TrainConfig,
     *,
-    has_few_questions: bool = False,
+    for_few_questions: bool = False,
 ) -> list[Grown]:
     """Made questions about what the training questions leave out, and contrast questions of these. The more columns,
     the more are made. But they take their time from the user's own questions, so they hardly more than fill what those
@@ -159,8 +160,9 @@ def cover_gaps(
     """
     columns = sum(len(table.columns) for table in read_schema(database).tables)
     room = FITTING - len(train)
-    if has_few_questions:
-        room = min(FITTING_FEW - len(train), max(LEAST_MADE, MADE_PER_OWN * len(train)))
+    if for_few_questions:
+        # A default model finds the names of a small database without them.
+        room = min(FITTING_FEW - len(train), max(LEAST_MADE, len(train))) if columns > MOST_WHOLE else 0
     fewest, most = (int(share * len(train)) for share in CONTRAST_SHARES)
     budget, golds = config.reward.execution.budget, [sql for one in train for sql in one.task.gold_sqls[:1]]
     with open_executors(config) as pool:

@@ -8,7 +8,7 @@ from pathlib import Path
 
 from conf.errors import QuorumError
 from conf.schema.root import TrainConfig
-from conf.shipped import ANSWERING, LARGER_START, START
+from conf.shipped import ANSWERING, FEW_QUESTIONS, LARGER_START, START
 from curation.folders import fill_folder
 from curation.grow.checks import Grown
 from operate.new.answers import review_answers
@@ -90,7 +90,8 @@ def _fill(project: Project, file: Path | None, columns: Mapping[str, str], progr
     progress.begin("generating synthetic questions")
     made: list[Grown] = []
     if file and not recipe.reads_schema:
-        made = cover_gaps(project.database, train, heldout, config, has_few_questions=recipe.has_few_questions)
+        is_few = recipe.has_few_questions and project.model in (None, *FEW_QUESTIONS)
+        made = cover_gaps(project.database, train, heldout, config, for_few_questions=is_few)
     if made:
         project.write_grown(made)
     project.write_settings(recipe, grown=bool(made))

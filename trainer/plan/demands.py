@@ -32,6 +32,8 @@ REWARD_GIB = 0.1
 """Memory of a reward actor that loads no model."""
 ANSWERING_BYTES = 2.2
 """Memory of the engine of `quorum ask` for each weight, as rollout/native/machine.py checks it."""
+DEFAULT_PARAMETERS = 135e6 + 362e6
+"""Of the two default models of `quorum ask`."""
 BATCH_BYTES = 64
 """Device memory for each token of a step: its id, position, advantage and the like."""
 HELDOUT_TASKS = 300
@@ -274,12 +276,16 @@ def other_demands(config: TrainConfig) -> list[Demand]:
 
 
 def add_answering(others: list[Demand], config: TrainConfig, shape: ModelShape) -> list[Demand]:
-    """After SFT, the driver may evaluate with an engine of its own (`evaluates_natively` in trainer/pacing/pace.py)."""
-    if not config.evaluation.lookup or config.cluster.accelerator != "cpu" or config.cluster.address is not None:
-        return others
+    """After SFT, the driver may evaluate with an engine of its own (`evaluates_natively` in trainer/pacing/pace.py).
+    The default models always run in it.
+    """
+    engines = []
+    if config.evaluation.lookup and config.cluster.accelerator == "cpu" and config.cluster.address is None:
+        engines.append(("answering engine", ANSWERING_BYTES * shape.parameters))
+    if config.evaluation.lookup and config.evaluation.defaults:
+        engines.append(("default models", ANSWERING_BYTES * DEFAULT_PARAMETERS))
     driver, *actors = others
-    engine = ("answering engine", ANSWERING_BYTES * shape.parameters)
-    return [replace(driver, host_parts=(*driver.host_parts, engine)), *actors]
+    return [replace(driver, host_parts=(*driver.host_parts, *engines)), *actors]
 
 
 def engines_of(data: DataConfig) -> tuple[str, ...]:

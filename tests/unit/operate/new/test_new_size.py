@@ -1,7 +1,9 @@
 """`quorum new` takes the shipped start that suits the user's minutes and this machine."""
 
 import json
+import sqlite3
 import sys
+from contextlib import closing
 from pathlib import Path
 
 import pytest
@@ -10,8 +12,10 @@ from conf.errors import QuorumError
 from conf.shipped import ANSWERING, LARGER_START, START
 from operate.new.__main__ import main
 from operate.new.project import Project
+from operate.new.questions import LEAST_MADE
 from operate.new.size import Start, Starts
 from operate.new.trial import Trial
+from rollout.typed import MOST_WHOLE
 from tests.support.databases.dogs import write_dogs
 from trainer.plan.minutes import Core
 from trainer.sft.base_model import train_tokenizer
@@ -66,7 +70,7 @@ def new(tmp_path, monkeypatch, capsys):
 def test_a_quick_machine_gets_the_larger_start_in_a_quarter_of_an_hour(new):
     config, said = new(QUICK)
     assert (config.model.path, config.model.starter, config.pipeline.minutes) == (LARGE_BASE, "smollm2_360m_grpo", 14)
-    assert (config.prompt.language, Path(config.data.grown).name) == ("short", "grown.jsonl")
+    assert (config.prompt.language, config.data.grown) == ("short", None)
     assert f"Chosen: {LARGER_START}," in said
     assert f"Starting model: 14 minutes give all steps of SFT from {LARGER_START}, and up to" in said
 
@@ -78,6 +82,16 @@ def test_few_questions_move_a_default_model_little(new, count, rate, kl):
     config, said = new(QUICK, "--model", LARGER_START)
     assert (config.sft.learning_rate, config.algo.kl.coefficient, config.evaluation.defaults) == (rate, kl, True)
     assert "quorum data grow" not in said
+
+
+def test_few_questions_get_a_few_synthetic_ones_about_a_large_database(new):
+    with closing(sqlite3.connect("dogs.sqlite")) as connection, connection:
+        connection.execute(f"CREATE TABLE kennel ({', '.join(f'size_{place} INT' for place in range(MOST_WHOLE))})")
+        connection.executemany(
+            f"INSERT INTO kennel VALUES ({', '.join('?' * MOST_WHOLE)})", [[row] * MOST_WHOLE for row in range(9)]
+        )
+    config, _ = new(QUICK, "--model", LARGER_START)
+    assert 15 < len(Path(config.data.grown).read_text().splitlines()) <= LEAST_MADE
 
 
 def test_a_slow_machine_gets_it_in_the_hour_that_it_is_told_of(new):

@@ -200,6 +200,13 @@ def test_a_driver_that_answers_with_the_look_up_holds_the_model(more, each):
     assert dict(driver.host_parts).get("answering engine", 0) == each * shape.parameters
 
 
+def test_a_driver_holds_the_default_models_also_beside_a_gpu():
+    config = configured("experiment=one_database_large data.train=x cluster=single_gpu evaluation.defaults=true")
+    places = build(config, shape_of(config.model), replace(assumed(config), host_bytes=64 * GIB)).places
+    [driver] = (place.demand for place in places if place.demand.name == "driver")
+    assert dict(driver.host_parts)["default models"] == pytest.approx(GIB, rel=0.05)
+
+
 def test_a_large_model_under_a_small_models_recipe_gets_a_warning(cards, caplog):
     small, large = configured("experiment=own_data data.train=x"), configured(LARGE)
     for shape in PUBLISHED.values():
