@@ -15,7 +15,7 @@ from conf.load import load
 from conf.schema.learner import PretrainedModel
 from conf.schema.rollout import PromptConfig
 from conf.schema.root import TrainConfig
-from conf.shipped import ANSWERING, EXPERIMENTS, LARGER_START, PAIR, START
+from conf.shipped import ANSWERING, EXPERIMENTS, PAIR, START
 from operate.ask.__main__ import _tell_model_from_question
 from operate.ask.model import choose_source, open_model
 from operate.export.__main__ import main as export_main
@@ -178,8 +178,8 @@ def test_the_model_after_grpo_rests_on_the_start_of_projects_and_has_its_recipe(
     assert config.pipeline.steps * config.pipeline.prompts_per_step * config.rollout.group_size == 51_200
 
 
-def test_the_larger_model_after_grpo_rests_on_the_larger_start():
-    assert read_about(read_choice("smollm2_360m_sql_grpo").starter).over == read_choice(LARGER_START).starter
+def test_the_larger_model_after_grpo_rests_on_the_one_after_sft():
+    assert read_about(read_choice("smollm2_360m_sql_grpo").starter).over == read_choice("smollm2_360m_sql").starter
 
 
 def test_the_bytes_go_to_the_matrix_that_has_changed_most():
