@@ -23,7 +23,7 @@ from trainer.sft.base_model import train_tokenizer
 LINES = [f"How many are older than {age}?,SELECT count(*) FROM dog WHERE age > {age}," for age in range(18)]
 SHAPE = {"model_type": "llama", "hidden_size": 64, "intermediate_size": 128, "num_hidden_layers": 12}
 SHAPE |= {"num_attention_heads": 4, "vocab_size": 300}
-QUICK, SLOW = 4e-5, 8e-3
+QUICK, SLOW = 4e-5, 2.3e-2
 """Seconds of a token in a layer."""
 SMALL_BASE, LARGE_BASE = (f"HuggingFaceTB/SmolLM2-{size}-Instruct" for size in ("135M", "360M"))
 
