@@ -170,7 +170,6 @@ class Answerer:
         inquiries = [self.read(task) for task in tasks]
         proposed = [self._propose(inquiry) for inquiry in inquiries]
         counts = [self._count_for(*pair, n) for pair in zip(inquiries, proposed, strict=True)]
-        search = n is None and self.carried.takes_likeliest
         turns = [self.order_models(inquiry, n) for inquiry in inquiries]
         requests = [(first, count) for (first, *_), count in zip(turns, counts, strict=True)]
 
@@ -179,6 +178,7 @@ class Answerer:
             if count == 0:
                 continue
             places = [place for place, own in enumerate(requests) if own == (proposer, count)]
+            search = n is None and self._takes_likeliest(proposer)
             written = proposer.write([tasks[place] for place in places], count, search=search)
             for place, sampled in zip(places, written, strict=True):
                 replies[place] = sampled
@@ -198,7 +198,7 @@ class Answerer:
         for proposer in gathered.reserve:
             if is_settled(choice.options, gathered.inquiry, trained_leads=trained_leads):
                 break
-            further += proposer.write([gathered.task], gathered.count, search=True)
+            further += proposer.write([gathered.task], gathered.count, search=self._takes_likeliest(proposer))
             choice = self._choose_once(gathered, *further)
         if further and gathered.inquiry.is_large_database:
             return gathered, choice
@@ -329,6 +329,9 @@ class Answerer:
     @property
     def _has_default_checks(self) -> bool:
         return self.is_untrained or self.carried.line_up is not None
+
+    def _takes_likeliest(self, proposer: Proposer) -> bool:
+        return (proposer.carried or self.carried).takes_likeliest
 
     def _names_sources(self, inquiry: Inquiry) -> bool:
         """Whether a best guess without a finding is doubted for its weak support. That takes many known questions."""

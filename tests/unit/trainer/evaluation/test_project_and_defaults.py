@@ -124,6 +124,12 @@ def test_a_model_that_wins_leads_and_the_default_ones_answer_what_it_cannot(run,
     assert ask("List the name of each dog.", Knowing(TO_COUNT)).sql == NAMES
 
 
+def test_default_models_give_their_likeliest_replies_beside_a_model_that_reasons(run, ask, monkeypatch):
+    run(KNOWN[ANSWERING] | KNOWN[PARTNER])
+    monkeypatch.setattr(Carried, "takes_likeliest", property(lambda carried: carried.line_up is None))
+    assert ask("Add up the age of each dog.", Knowing({})).sql == SUM
+
+
 def test_synthetic_questions_show_no_gain(run, capsys):
     assert run(TO_COUNT, source="template: count") == LineUp(defaults=DEFAULTS)
     assert "There is no question of your own on which training could show a gain." in capsys.readouterr().out
