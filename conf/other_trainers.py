@@ -27,7 +27,7 @@ SYNONYMS: dict[str, tuple[str, ...]] = {
     "model_name_or_path": ("model.path",),
     "multi_objective_aggregation": ("algo.advantage.rewards",),
     "num_generations": ("rollout.group_size",),
-    "num_train_epochs": ("sft.epochs",),
+    "num_train_epochs": ("pipeline.steps", "sft.epochs"),
     "output_dir": ("run.dir", "output"),
     "per_device_train_batch_size": ("learner.micro_batch_tokens",),
     "report_to": ("logging.wandb.mode",),
@@ -41,6 +41,7 @@ SYNONYMS: dict[str, tuple[str, ...]] = {
     "vllm_importance_sampling_mode": ("algo.importance.mode",),
     "vllm_mode": ("cluster",),
     "vllm_tensor_parallel_size": ("rollout.engine.tensor_parallel_size",),
+    "warmup_ratio": ("learner.warmup_steps",),
 }
 """TRL's names and common short forms. A name that is the last part of ours, such as temperature, needs no entry."""
 
@@ -53,8 +54,12 @@ VERL_SETTINGS = {
     "actor_rollout_ref.actor.entropy_coeff": "algo.entropy.bonus",
     "actor_rollout_ref.actor.kl_loss_coef": "algo.kl.coefficient",
     "actor_rollout_ref.actor.loss_agg_mode": "algo.loss.type",
+    "actor_rollout_ref.actor.optim.clip_grad": "learner.max_grad_norm",
     "actor_rollout_ref.actor.optim.lr": "learner.learning_rate",
     "actor_rollout_ref.actor.optim.lr_scheduler_type": "learner.schedule",
+    "actor_rollout_ref.actor.optim.lr_warmup_steps": "learner.warmup_steps",
+    "actor_rollout_ref.actor.optim.lr_warmup_steps_ratio": "learner.warmup_steps",
+    "actor_rollout_ref.actor.optim.weight_decay": "learner.weight_decay",
     "actor_rollout_ref.actor.policy_loss.loss_mode": "algo.loss.type",
     "actor_rollout_ref.actor.ppo_max_token_len_per_gpu": "learner.micro_batch_tokens",
     "actor_rollout_ref.actor.ppo_mini_batch_size": "algo.updates_per_step",
@@ -83,5 +88,6 @@ VERL_SETTINGS = {
     "trainer.resume_mode": "resume",
     "trainer.save_freq": "checkpoint.every",
     "trainer.test_freq": "evaluation.every",
+    "trainer.total_epochs": "pipeline.steps",
     "trainer.total_training_steps": "pipeline.steps",
 }

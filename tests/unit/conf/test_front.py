@@ -121,6 +121,9 @@ def test_the_words_of_other_tools_lead_to_verbs():
         ("steps=8", "pipeline.steps or sft.steps"),
         ("lora.rank=8", "learner.lora.rank"),
         ("num_generations=8", "rollout.group_size"),
+        ("num_train_epochs=3", "pipeline.steps or sft.epochs"),
+        ("sft.num_train_epochs=3", "sft.epochs"),
+        ("warmup_ratio=1", "learner.warmup_steps"),
         ("kl.coefficient=1", "algo.kl.coefficient"),
     ],
 )
