@@ -84,24 +84,24 @@ def _family(group: str, row: Row, mark: str, words: Iterable[object]) -> list[Me
 _POLICY = _keys(
     "policy",
     [
-        ("loss", "nats", "mean", "Value of the whole objective that was minimised, KL term included."),
-        ("entropy", "nats/token", "mean", "Mean entropy of the policy's next-token distribution over trained tokens."),
-        ("kl_reference", "nats/token", "mean", "Estimated divergence (KL) from the frozen reference model."),
+        ("loss", "nats", "mean", "The whole objective, with the KL term."),
+        ("entropy", "nats/token", "mean", "Entropy of the policy's next-token distribution."),
+        ("kl_reference", "nats/token", "mean", "Estimated KL divergence from the reference model."),
         ("kl_teacher", "nats/token", "mean", "Estimated divergence (reverse KL) from the teacher (`algo.teacher`)."),
         ("kl_old", "nats/token", "mean", "KL divergence from the old policy, by the estimator k3."),
         (
             "active_share",
             "share",
             "mean",
-            "Trained tokens that are active, and so count in the policy gradient.",
+            "Trained tokens that count in the policy gradient.",
         ),
-        ("ratio_mean", "ratio", "mean", "Mean importance ratio, new over old probability, over active tokens."),
+        ("ratio_mean", "ratio", "mean", "Mean importance ratio of active tokens."),
         ("ratio_min", "ratio", "min", "Smallest importance ratio of an active token."),
         ("ratio_max", "ratio", "max", "Largest importance ratio of an active token."),
         ("clip_low_share", "share", "mean", "Tokens whose ratio was clipped at 1 - epsilon_low."),
         ("clip_high_share", "share", "mean", "Tokens whose ratio was clipped at 1 + epsilon_high."),
         ("grad_norm", "norm", "mean", "Global L2 norm of the gradient before clipping."),
-        ("learning_rate", "rate", "last", "Learning rate used by the step's last update."),
+        ("learning_rate", "rate", "last", "Learning rate of the step's last update."),
         (
             "changed_weights_share",
             "share",
@@ -114,7 +114,7 @@ _POLICY = _keys(
             "gold_groups",
             "groups",
             "sum",
-            "Groups with no right completion, whose gold query was imitated instead (`algo.unsolved=gold`).",
+            "Groups whose gold query was imitated (`algo.unsolved=gold`).",
         ),
         ("skipped_updates", "count", "sum", "Updates skipped because a gradient was not finite."),
     ],
@@ -144,14 +144,14 @@ _MISMATCH = _keys(
             "Mean absolute difference of learner and engine log-probabilities per token.",
         ),
         ("logp_abs_max", "nats", "max", "Largest absolute difference of learner and engine log-probabilities."),
-        ("weight_mean", "ratio", "mean", "Mean importance weight exp(learner - engine) before it is capped."),
+        ("weight_mean", "ratio", "mean", "Mean importance weight before it is capped."),
         ("weight_max", "ratio", "max", "Largest importance weight before it is capped."),
         ("truncated_share", "share", "mean", "Tokens (or sequences) whose importance weight was capped or masked."),
         (
             "effective_sample_share",
             "share",
             "mean",
-            "Effective sample size of the importance weights, divided by their number. 1 means equal weights.",
+            "Effective sample size of the importance weights, divided by their number.",
         ),
         (
             "after_sync_abs_mean",
@@ -163,7 +163,7 @@ _MISMATCH = _keys(
             "unchecked_steps",
             "steps",
             "last",
-            "Steps since `after_sync_abs_mean` was last checked, if sampling runs ahead. 0 means in this step.",
+            "Steps since `after_sync_abs_mean` was last checked.",
         ),
     ],
 )
@@ -171,14 +171,14 @@ _MISMATCH = _keys(
 _REWARD = _keys(
     "reward",
     [
-        ("total/mean", "reward", "mean", "Mean combined reward over scored completions."),
-        ("total/std", "reward", "mean", "Standard deviation of the combined reward over scored completions."),
-        ("group_std", "reward", "mean", "Mean over groups of the combined reward's standard deviation inside a group."),
+        ("total/mean", "reward", "mean", "Mean combined reward."),
+        ("total/std", "reward", "mean", "Standard deviation of the combined reward."),
+        ("group_std", "reward", "mean", "Standard deviation of the combined reward within a group."),
         (
             "accuracy",
             "share",
             "mean",
-            "The share of a group's scored completions that are right, averaged over groups (pass@1).",
+            "Right completions, averaged over groups (pass@1).",
         ),
         (
             "zero_variance_share",
@@ -194,13 +194,13 @@ _REWARD = _keys(
             "unsolved_same_query",
             "share",
             "mean",
-            "Pairs of completions that have the same query, within groups that have no right completion.",
+            "Pairs with the same query, in groups without a right completion.",
         ),
         (
             "unsolved_same_result",
             "share",
             "mean",
-            "Pairs of completions that give the same result, within groups that have no right completion.",
+            "Pairs with the same result, in groups without a right completion.",
         ),
         ("wrong/total", "reward", "mean", "Mean combined reward of wrong completions."),
         ("recovery", "share", "mean", "In conversations, the accuracy of turns that follow a wrong turn."),
@@ -210,29 +210,25 @@ _REWARD = _keys(
             "mean",
             "In conversations, follow-up turns that are right and whose earlier turns were all right too.",
         ),
-        ("unscorable", "count", "sum", "Completions that are unscorable because the infrastructure failed."),
+        ("unscorable", "count", "sum", "Completions without a score because the infrastructure failed."),
         (
             "unscorable_share",
             "share",
             "mean",
-            "`reward/unscorable` as a share of all completions. The run ends above `reward.max_unscorable_share`.",
+            "`reward/unscorable` as a share of all completions.",
         ),
-        ("unscorable_data", "count", "sum", "Completions that are unscorable for lack of a usable gold query."),
+        ("unscorable_data", "count", "sum", "Completions whose task has no usable gold query."),
         (
             "unscorable_policy",
             "count",
             "sum",
-            "Completions that are unscorable because they crash or hang the scoring process on every try.",
+            "Completions that crash or hang the scoring process on every try.",
         ),
-        *[
-            (f"response/{name}", "share", "mean", f"For agents: episodes whose response is {what}.")
-            for name, what in RESPONSES.items()
-        ],
         (
             "component_gaps",
             "count",
             "sum",
-            "Values that are missing because a component of the reward, such as a hosted judge, did not answer.",
+            "Values that a component, such as a hosted judge, failed to give.",
         ),
         ("no_sql_share", "share", "mean", "Scored completions from which no query could be extracted."),
         ("cache_hit_share", "share", "last", "Queries of the policy whose verdict was in a reward actor's cache."),
@@ -240,9 +236,12 @@ _REWARD = _keys(
             "memory_traces",
             "count",
             "last",
-            "The number of stored reasoning texts with which the `memory` reward compared this step's reasoning.",
+            "Stored traces with which the `memory` reward compared this step's reasoning.",
         ),
     ],
+)
+_REWARD += _family(
+    "reward", ("response/KIND", "share", "mean", "An agent's episodes with the response KIND."), "KIND", RESPONSES
 )
 _REWARD += _family(
     "reward",
@@ -287,23 +286,9 @@ _REWARD += _keys(
         (f"wrong/{PREFIX}NAME", "reward", "mean", "What your reward function NAME adds to wrong/total."),
     ],
 )
-_ERROR_MEANINGS = {
-    "syntax": "do not parse",
-    "not_a_query": "are statements of another kind, not queries",
-    "forbidden": "ask for something a read-only query may not do",
-    "timeout": "ran past the step or time budget",
-    "too_large": "were too long, or returned more rows or bytes than the budget",
-    "runtime": "name unknown tables or columns, or failed while running",
-}
-_REWARD += [
-    MetricKey(
-        name=f"reward/error/{kind}",
-        unit="share",
-        reduction="mean",
-        meaning=f"Scored completions whose queries {_ERROR_MEANINGS[kind]}.",
-    )
-    for kind in ERROR_KINDS
-]
+_REWARD += _family(
+    "reward", ("error/KIND", "share", "mean", "Scored completions whose query has the error KIND."), "KIND", ERROR_KINDS
+)
 
 _LENGTH = _keys(
     "length",
@@ -317,7 +302,7 @@ _LENGTH = _keys(
             "wasted_turns_mean",
             "turns",
             "mean",
-            "Mean number of wasted turns in an agent's episode, such as invalid, repeated or failed tool calls.",
+            "An agent's wasted turns, such as invalid, repeated or failed tool calls.",
         ),
         ("prompt_mean", "tokens", "mean", "Mean prompt length. Each group's prompt counts once."),
         ("prompt_max", "tokens", "max", "Longest prompt."),
@@ -338,9 +323,9 @@ _ASYNC = _keys(
         ("token_staleness_max", "versions", "max", "Largest staleness of a trained token."),
         ("queue_s", "s", "mean", "Time a scored group waited for the learner."),
         ("in_flight", "groups", "last", "Groups that were begun, but not yet trained or dropped, as the step began."),
-        ("dropped_stale", "groups", "sum", "Groups dropped because their staleness exceeded `pipeline.max_staleness`."),
-        ("dropped_zero_variance", "groups", "sum", "Groups dropped because their rewards are all equal."),
-        ("dropped_unscorable", "groups", "sum", "Groups dropped because too few completions could be scored."),
+        ("dropped_stale", "groups", "sum", "Groups dropped for exceeding `pipeline.max_staleness`."),
+        ("dropped_zero_variance", "groups", "sum", "Groups dropped for equal rewards."),
+        ("dropped_unscorable", "groups", "sum", "Groups dropped for too few scores."),
         ("continued", "count", "sum", "Running completions that continued after a weight update (in_flight=keep)."),
         ("aborted", "count", "sum", "Running completions that a weight update restarted (in_flight=abort)."),
         (
@@ -367,20 +352,17 @@ _ASYNC = _keys(
 _PERF = _keys(
     "perf",
     [
-        ("step_s", "s", "sum", "Wall time of the step; evaluation and checkpoint are not in it."),
-        ("elapsed_s", "s", "last", "Wall time since the run began; a resumed run goes on from its checkpoint's value."),
-        ("generate_s", "s", "sum", "Time the driver waited for generation; what overlaps training is not in it."),
+        ("step_s", "s", "sum", "Wall time of the step, without evaluation and checkpoint."),
+        ("elapsed_s", "s", "last", "Wall time of the run so far."),
+        ("generate_s", "s", "sum", "Time the driver waited for generation."),
         ("score_s", "s", "sum", "Time the driver waited for scores once the last group was generated."),
         ("train_s", "s", "sum", "Time of log-probabilities, loss and optimizer."),
         (
             "sync_s",
             "s",
             "sum",
-            "Wall time of the weight update: publishing by the learner, loading by the engines.",
+            "Wall time of the weight update.",
         ),
-        ("sync_pause_s", "s", "sum", "Weight update: the longest that an engine took to pause."),
-        ("sync_transfer_s", "s", "sum", "Weight update: the longest that an engine took to load."),
-        ("sync_resume_s", "s", "sum", "Weight update: the longest that an engine took to reset its cache and resume."),
         ("check_s", "s", "sum", "Time of checking the databases and gold queries before training."),
         ("sft_s", "s", "sum", "Time of the SFT stage, or of finding it in its cache."),
         ("render_s", "s", "sum", "Time of rendering the prompts."),
@@ -388,7 +370,7 @@ _PERF = _keys(
         ("evaluate_s", "s", "sum", "Time of evaluation."),
         ("checkpoint_s", "s", "sum", "Time of writing a checkpoint."),
         ("completions", "count", "sum", "Completions sampled for training."),
-        ("completions_per_s", "1/s", "last", "Completions sampled for training, divided by the step's wall time."),
+        ("completions_per_s", "1/s", "last", "`completions` divided by `step_s`."),
         ("generated_tokens", "tokens", "sum", "Completion tokens sampled for training."),
         ("tokens_trained", "tokens", "sum", "Completion tokens that entered the loss."),
         ("tokens_forwarded", "tokens", "sum", "Tokens in the learner's forward passes, with prompts and padding."),
@@ -405,9 +387,15 @@ _PERF = _keys(
             "nonfinite_metrics",
             "count",
             "sum",
-            "Values of this line that were NaN or infinite; they are logged as null.",
+            "Values of this line that were NaN or infinite.",
         ),
     ],
+)
+_PERF += _family(
+    "perf",
+    ("sync_PART_s", "s", "sum", "The longest that an engine took for the weight update's PART."),
+    "PART",
+    ("pause", "transfer", "resume"),
 )
 
 _EVAL = _keys(
@@ -415,10 +403,6 @@ _EVAL = _keys(
     [
         ("greedy_ex", "share", "last", "Execution accuracy of greedy answers on the validation set."),
         ("teacher_ex", "share", "last", "The same for the teacher (`algo.teacher`), with the student's prompts."),
-        *(
-            (f"response/{name}", "share", "last", f"An agent's accuracy where the right response is {what}.")
-            for name, what in RESPONSES.items()
-        ),
         (
             "twin_ex",
             "share",
@@ -458,6 +442,12 @@ _EVAL = _keys(
 )
 _EVAL += _family(
     "eval",
+    ("response/KIND", "share", "last", "An agent's accuracy where the right response is KIND."),
+    "KIND",
+    RESPONSES,
+)
+_EVAL += _family(
+    "eval",
     (
         "greedy_ex/NAME",
         "share",
@@ -472,21 +462,13 @@ _DATA = _keys(
     "data",
     [
         ("position", "count", "last", "Training tasks drawn since the run began, repeats included."),
-        ("epoch", "epochs", "last", "Passes over the training tasks, as a fraction."),
+        ("epoch", "epochs", "last", "Passes over the training tasks."),
         ("prompts_shortened", "count", "sum", "Prompts that omit columns of the schema to fit their token limit."),
-        ("columns_dropped", "count", "sum", "Columns of the schema that were omitted to shorten prompts."),
+        ("columns_dropped", "count", "sum", "Columns that shortened prompts omit."),
     ],
 )
 
-_AGENT = _keys(
-    "agent",
-    [
-        *(
-            (f"floor/{name}", "reward", "mean", f'Outcome reward of the strategy "{what}".')
-            for name, what in FLOORS.items()
-        ),
-    ],
-)
+_AGENT = _family("agent", ("floor/NAME", "reward", "mean", "Outcome reward of the baseline NAME."), "NAME", FLOORS)
 _AGENT += _family("agent", ("mistake/KIND", "share", "mean", "Turns with the mistake KIND."), "KIND", MISTAKES)
 
 _TOKENS = _keys(
