@@ -1,5 +1,10 @@
 """Scores the turns of conversations: by the rule of training, by the names of columns, and as the official scripts
 do.
+
+`strict` also demands the gold query's names of columns, and `strict_folded` those names apart from case and white
+space. `planted` says whether the turn's history got a mistake, which not every query allows. `retried` marks a second
+try, and `asked` counts the clarifying questions that a simulated user answered. `fault` is what a user sees of a wrong
+answer: an error, no rows (`empty`) or wrong rows (`rows`).
 """
 
 from collections.abc import Iterator, Mapping, Sequence
