@@ -142,13 +142,20 @@ def table(result: dict[str, Any]) -> str:
     timed = ", ".join(f"{size}: {seconds:.3g}" for size, seconds in result["trl_completion_s_by_micro_batch"].items())
     tried = f", the fastest (seconds to train a completion, by size: {timed})" if timed else ""
     lines.append(f"TRL's micro-batch: {result['trl_micro_batch']}{tried}")
+    return "\n".join([*lines, *_describe_arithmetic(result)]) + "\n"
+
+
+def _describe_arithmetic(result: dict[str, Any]) -> list[str]:
+    """Two lines, which count different work: a trainer that shares more than prompts can be below the first."""
     floor = result["floor"]
-    lines.append(
-        f"floor: {floor['generation_gflop'] + floor['training_gflop']:.1f} GFLOP at {floor['peak_gflops']:.0f} GFLOP/s "
-        f"= {floor['floor_s']:.3f} s; ours {floor['ours_over_floor']:.1f}x, TRL {floor['trl_over_floor']:.1f}x of it"
-    )
+    gflop = floor["generation_gflop"] + floor["training_gflop"]
     shares = ", ".join(f"{stage} {100 * share:.0f} %" for stage, share in result["share_of_peak"].items())
-    return "\n".join([*lines, f"share of that peak in our linear layers: {shares}"]) + "\n"
+    return [
+        f"a step that shares only prompts and whole equal completions, and freezes nothing, has {gflop:.1f} GFLOP: "
+        f"{floor['floor_s']:.3f} s at the peak of {floor['peak_gflops']:.0f} GFLOP/s; "
+        f"ours takes {floor['ours_over_floor']:.1f}x that time, TRL's {floor['trl_over_floor']:.1f}x",
+        f"we compute less: the linear layers of our prefix trees, without the KL reference, use of that peak {shares}",
+    ]
 
 
 def describe_distillation(result: dict[str, Any]) -> str:
@@ -157,7 +164,7 @@ def describe_distillation(result: dict[str, Any]) -> str:
     return (
         f"sampled tokens a second: ours {ours:.1f}, TRL {theirs:.1f}, {ours / theirs:.2f}x\n"
         "TRL's objective differs: the reverse KL over the whole vocabulary, which we estimate from the sampled token\n"
-        "the teacher's time is in our `score` and in TRL's `train`, and the floor leaves it out\n"
+        "the teacher's time is in our `score` and in TRL's `train`, and the GFLOP leave it out\n"
     )
 
 
