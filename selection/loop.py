@@ -14,57 +14,36 @@ the first three steps as they are, and fits the coefficients that the third and 
 
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, replace
-from typing import Protocol
 
 from conf.schema.reward import BudgetConfig
 from conf.terminal import visible
-from rewards.carriers import Execution, SqlTask
+from rewards.carriers import SqlTask
 from rewards.sql.executor import ExecutorPool
 from rewards.sql.probe import Probe
 from rewards.sql.query import Query
 from rewards.sql.repair.translation.unread import describe_unread
-from selection.answer import FROM_LOOKUP, NoAnswer, ReplyWithoutQuery, VotedAnswer
+from selection.answer import NoAnswer, ReplyWithoutQuery, VotedAnswer
 from selection.carried import Carried
 from selection.choice import Choice, choose
 from selection.confidence.doubts import Doubts
-from selection.confidence.rating import DECLINED, REJECTED, add_sources, rate_answer, rate_verified
+from selection.confidence.rating import add_sources, rate_answer
 from selection.confidence.trust import Trust
 from selection.declining import decline, find_objection
 from selection.evidence import choose_evidence, has_little_evidence, only_supports
-from selection.first_rows import find_oversized, keep_warning, run_first_rows
+from selection.first_rows import find_oversized, keep_warning
 from selection.inquiry import Inquiry
 from selection.late_values import SAMPLING_LINKERS, describe_partial_search
-from selection.lookup import NO_LOOKUP, KnownQuestion, Lookup, Proposal, Verified
+from selection.lookup import NO_LOOKUP, Lookup, Proposal
 from selection.named_values import NamedValues
 from selection.proposers import add_trained, order_defaults
 from selection.replies import Proposer, Sampled, Sampler
 from selection.today import describe_periods
 from selection.token_limit import describe_cut_off
 from selection.untrained import AGREED, AGREED_AFTER_TRAINING, LAST_SAMPLES, is_settled, rate_agreement
+from selection.user_verdicts import Run as Run
+from selection.user_verdicts import UserVerdicts as UserVerdicts
+from selection.user_verdicts import recall_objection, run_own_query
 from selection.weighing import PROPOSALS, REWORDED, count_replies
-
-Run = Callable[[Sequence[str]], list[Execution]]
-"""Executes queries on the database of a question."""
-
-
-class UserVerdicts(Protocol):
-    """What the user has said of questions and of queries.
-
-    >>> verdicts.verify(task).sql  # doctest: +SKIP
-    "SELECT age FROM dog WHERE name = 'Ace'"
-    """
-
-    def verify(self, task: SqlTask) -> Verified | None:
-        """The user's query for a question that stands alone. Raises DatabaseUnreadable."""
-
-    def is_unanswerable(self, task: SqlTask) -> bool:
-        """Whether the user has said so of this very question."""
-
-    def is_withdrawn(self, task: SqlTask, sql: str, known: KnownQuestion | None = None) -> bool:
-        """Whether the user has called this query wrong for the question, or taken back the line that it comes from."""
-
-    def obey(self, task: SqlTask, answer: VotedAnswer | NoAnswer, run: Run) -> VotedAnswer | NoAnswer:
-        """The rated answer as the verdicts leave it. Raises DatabaseUnreadable."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -141,29 +120,7 @@ class Answerer:
         """The user's own query with its result, or else the notes on why there is none."""
         if (verified := self.verdicts.verify(task)) is None:
             return ()
-        inquiry = self.read(task)
-        if inquiry.is_other_database:
-            return ()
-        fails = f"your own query for {verified.known.question!r} fails here"
-        if lost := inquiry.find_lost_column(verified.sql):
-            return (visible(f"{fails}: no such column: {lost}"),)
-        [execution] = inquiry.probe.run([verified.sql])
-        if execution.error_kind == "too_large" and (
-            first_rows := run_first_rows(verified.sql, "lookup", inquiry.probe)
-        ):
-            return replace(first_rows, notes=(visible(f"{FROM_LOOKUP} {verified.known.question!r}"), *inquiry.remarks))
-        if execution.status != "ok":
-            return (visible(f"{fails}: {execution.error}"),)
-        return VotedAnswer(
-            sql=verified.sql,
-            execution=execution,
-            agreeing=0,
-            ran=0,
-            candidates=0,
-            notes=inquiry.remarks + describe_periods(verified.sql, inquiry.probe),
-            dialect=task.dialect,
-            trust=replace(rate_verified(verified), reasons=inquiry.explain_nothing(verified.sql, execution)),
-        )
+        return run_own_query(verified, self.read(task))
 
     def gather(self, tasks: Sequence[SqlTask], n: int | None = None) -> list[Gathered]:
         """The look-up's proposals and the model's replies for each question."""
@@ -228,7 +185,7 @@ class Answerer:
             doubts = replace(doubts, conflicts=(visible(choice.doubt), *doubts.conflicts))
         notes += tuple(visible(f"{typed!r} is read as {stored!r}") for typed, stored in doubts.respelt)
         notes += describe_periods(answer.sql, inquiry.probe)
-        objection = self._recall_verdict(inquiry.task, answer.sql)
+        objection = recall_objection(self.verdicts, inquiry.task, answer.sql)
         hasty = not sampled.distinct and answer.candidates < self._count_for(inquiry, gathered.proposals)
         trust = rate_answer(answer, doubts, confidence, objection=objection, hasty=hasty)
         if self._names_sources(inquiry):
@@ -357,13 +314,6 @@ class Answerer:
             is_untrained=is_untrained,
             amends=amends,
         )
-
-    def _recall_verdict(self, task: SqlTask, sql: str) -> str:
-        if self.verdicts.is_unanswerable(task):
-            return DECLINED
-        if self.verdicts.is_withdrawn(task, sql):
-            return REJECTED
-        return ""
 
 
 def _add_notes(answer: VotedAnswer | NoAnswer, notes: tuple[str, ...]) -> VotedAnswer | NoAnswer:

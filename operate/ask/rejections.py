@@ -14,9 +14,9 @@ from rewards.sql.equality import rows_equal
 from selection.answer import VotedAnswer
 from selection.lookup import KnownQuestion
 from selection.lookup.literals import is_literal
-from selection.loop import Run
 from selection.meaning.outline import stem
 from selection.patterns import find_named_values, find_pattern
+from selection.user_verdicts import Run
 from selection.wording import Wording, text_key
 
 SIMILAR = 0.5

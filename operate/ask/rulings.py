@@ -25,8 +25,8 @@ from selection.confidence.trust import Trust
 from selection.declining import decline
 from selection.lookup import KnownQuestion
 from selection.lookup.lookup import fold_question
-from selection.loop import Run
 from selection.patterns import Pattern, find_pattern
+from selection.user_verdicts import Run
 
 UNANSWERABLE = Declined(kind="unanswerable", sentence="The database cannot answer this, as its operator has confirmed.")
 CALLED_WRONG = Declined(kind="rejected", sentence="The only answer that I find is one that was called wrong.")

@@ -25,7 +25,7 @@ from selection.answer import NoAnswer, VotedAnswer
 from selection.confidence.trust import SIMILAR
 from selection.lookup import NO_LOOKUP, GrowingLookup, KnownQuestion, Lookup, Verified
 from selection.lookup.lookup import fold_question
-from selection.loop import Run
+from selection.user_verdicts import Run
 
 CONFIRMED = "chat-"
 """Begins the id of a line that a chat has added."""

@@ -12,8 +12,9 @@ from rewards.sql.executor import ExecutorPool
 from selection.answer import NoAnswer, VotedAnswer
 from selection.carried import Carried
 from selection.lookup import KnownQuestion, Lookup, Verified
-from selection.loop import Answerer, Run
+from selection.loop import Answerer
 from selection.replies import Sampled, Sampler
+from selection.user_verdicts import Run
 
 
 class NoModel:
