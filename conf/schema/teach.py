@@ -45,7 +45,7 @@ class MemorySeed(Section):
     enabled: Annotated[bool, Needs("prompt.thinking=true", off=False)] = False
     """Write memory.sqlite, which a training takes as reward.memory.store."""
     embedder: EmbedderConfig = HashingEmbedder()
-    """Turns a reasoning into a vector. The training must have the same reward.memory.embedder."""
+    """Turns a reasoning into a vector. A training takes the same one, unless it sets reward.memory.embedder."""
 
 
 class TeachConfig(AgentBenchmark):

@@ -31,5 +31,12 @@ def test_every_file_of_results_is_cited_or_its_folder_is():
     assert [file.name for file in files if not {file, file.parent} & links] == []
 
 
+def test_the_index_lists_every_file_and_folder():
+    index = ROOT / "docs/results/README.md"
+    links = linked_paths([index])
+    entries = sorted(set(index.parent.iterdir()) - {index})
+    assert [entry.name for entry in entries if not any(link.is_relative_to(entry) for link in links)] == []
+
+
 def test_every_picture_is_shown():
     assert set((ROOT / "docs").rglob("*.svg")) - linked_paths() == set()
