@@ -29,7 +29,7 @@ class RowReader:
     """Reads the first rows of each table, and keeps them."""
 
     def __init__(self) -> None:
-        self._known: dict[tuple[str, str], dict[str, list[_Row]]] = {}
+        self._known: dict[tuple[str, str, Described], dict[str, list[_Row]]] = {}
 
     def text(self, task: SqlTask, columns: Described, count: int) -> str:
         """Up to `count` rows of each table, each as a line break and `table: cell, cell, ...`. `columns` describes the
@@ -37,7 +37,8 @@ class RowReader:
         """
         if not count:
             return ""
-        key = (task.dialect, task.databases[0])
+        # With sft.spellings, one database is described under several names and in several orders.
+        key = (task.dialect, task.databases[0], columns)
         if key not in self._known:
             self._known[key] = _read_rows(task, columns)
         asked, written = words(task.question), lower_case(dialect_of(task).quoted)

@@ -99,6 +99,8 @@ def hash_without_files(config: TrainConfig, tasks: TaskSet) -> str:
         if is_changed_by_fitting(Path(model.path), prompt):
             add("fitted chat template")
     add(prompt.dump_for_names())
+    if prompt.rows and sft.spellings > 1:
+        add("rows in each spelling")  # earlier releases taught them in only one
     add(mix_weights(config.data))
     # A limit that is not set leaves the name as it is without that setting.
     limits = {"minutes": config.sft_minutes, "most_checkpoints": sft.most_checkpoints, "tokens": sft.tokens}

@@ -97,3 +97,20 @@ def test_a_spaced_prompt_and_its_answer_spell_a_name_alike(tmp_path: Path) -> No
         assert f" {column}" in tokenizer.decode(one.input_ids[: one.prompt_tokens]).partition(f"# {table}:")[2]
         columns.add(column)
     assert columns == {"pet_type", "pettype"}
+
+
+def test_example_rows_have_the_names_and_the_order_of_their_spelling(tmp_path: Path) -> None:
+    sft = tuple(tasks_of(tmp_path))
+    with closing(sqlite3.connect(sft[0].databases[0])) as connection:
+        connection.executescript("INSERT INTO Student VALUES (1, 'Li', 'Ur'); INSERT INTO Has_Pet VALUES (1, 'ox', 2);")
+    cells = {"stuid": "1", "lname": "'Li'", "home town": "'Ur'", "pet_type": "'ox'", "count": "2"}
+    prompt = PromptConfig(thinking=False, template="bare", schema_format="compact", rows=1)
+    tokenizer, tasks = train_tokenizer([PETS, SQL], 400, 10_000), TaskSet(sft=sft, train=(), heldout=())
+    corpus = build_corpus(tasks, prompt=prompt, tokenizer=tokenizer, end_token=0, max_tokens=1000, spellings=5)
+    spellings = Spellings(SchemaReader(0), dealt(sft, 5, 1))
+    for task, example in zip(sft, corpus.examples, strict=True):
+        rows = [
+            f"{table.lower()}: {', '.join(cells[column.stored[1]] for column in columns)}"
+            for table, columns in by_table(spellings.read(task)).items()
+        ]
+        assert "\n".join(rows) in tokenizer.decode(example.input_ids)
