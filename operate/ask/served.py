@@ -91,7 +91,8 @@ class RemoteEngine:
         except (httpx.HTTPError, ServerUnusable) as error:
             reason = self._without_key(first_line(error, otherwise=type(error).__name__))
             hint = (
-                f"start `quorum serve` with the model {self._name}, and give its address, as http://127.0.0.1:8000/v1"
+                f"start `quorum serve` with the model {self._name}, and give its address, as http://127.0.0.1:8000/v1. "
+                "The server must take prompts as token ids, as llama-server also does and Ollama does not"
             )
             raise ServerUnusable(f"--server {self._url}: {reason}; {hint}") from None
 

@@ -65,3 +65,10 @@ def test_a_checkpoint_is_chosen_where_the_server_starts(
     monkeypatch.setattr("sys.argv", ["ask", str(run.with_name(chosen[0])), *chosen[1:], *options])
     assert main() == 1
     assert "choose it for `quorum serve`" in capsys.readouterr().err
+
+
+def test_a_server_that_takes_only_text_is_told_apart(serve: Serve) -> None:
+    said = "json: cannot unmarshal array into Go struct field CompletionRequest.prompt of type string"  # Ollama 0.24
+    server = serve(lambda number, body: (400, {"error": {"message": said}}, {}))
+    with pytest.raises(ServerUnusable, match="status 400.*must take prompts as token ids.*Ollama does not"):
+        sample(server.url)
