@@ -245,8 +245,8 @@ def is_large(model: Path) -> bool:
 
 
 def may_round(config: EngineConfig, model: Path) -> bool:
-    """Whether an engine on a CPU may multiply this model's weights as integers (rollout/cpu/rounded.py)."""
-    return config.fused_decoding and is_large(model)
+    """Whether an engine on a CPU may multiply this model's float32 weights as integers (rollout/cpu/rounded.py)."""
+    return config.dtype == "float32" and config.fused_decoding and is_large(model)
 
 
 def _describe_processor(spec: EngineSpec) -> str | None:

@@ -37,7 +37,7 @@ from rollout.cpu import adapting, smollm3
 from rollout.cpu.kernel import CHUNK, TILE, Kernel, Layer, Matrix, Model, Rows, distinct, project
 from rollout.cpu.loading import load_kernel
 from rollout.cpu.passes import Passes
-from rollout.cpu.rounded import GROUP, RoundedHead, take_rows
+from rollout.cpu.rounded import GROUP, RoundedHead
 from rollout.weights.handle import SharedMemoryHandle
 from rollout.weights.receiver import copy_tensors, load_segment
 from rollout.weights.transport import SHARED_BYTES
@@ -63,7 +63,8 @@ def keep_weights() -> None:
 
 def install(worker: Any, threads: int = 1, may_round: bool = False) -> str | None:
     """Gives a worker's model the kernel, if the model is supported. Returns a sentence if it is supported and gets
-    slower code all the same. `may_round`: the weights may be rounded (rounded.py). An argument of `collective_rpc`.
+    slower code all the same. `may_round`: float32 weights may be rounded (rounded.py). An argument of vLLM's
+    `collective_rpc`.
     """
     model: Any = getattr(worker.model_runner.model, "model", None)
     if not _serves(model):
@@ -125,14 +126,7 @@ def _can_round(model: Any) -> bool:
     layer = model.layers[0]
     linears = (layer.self_attn.qkv_proj, layer.self_attn.o_proj, layer.mlp.down_proj)
     has_instructions = torch.backends.cpu.get_cpu_capability() in ("AVX2", "AVX512")
-    fits = all(linear.weight.shape[1] % GROUP == 0 for linear in linears)
-    return has_instructions and fits and not _shares_weights(model)
-
-
-def _shares_weights(model: Any) -> bool:
-    """Whether the weights stay in the pages of their files. A rounded copy would take the memory that this saves."""
-    is_narrow = model.norm.weight.dtype == torch.bfloat16
-    return is_narrow and sum(weight.nbytes for weight in model.parameters()) >= SHARED_BYTES
+    return has_instructions and all(linear.weight.shape[1] % GROUP == 0 for linear in linears)
 
 
 def _rotates(layer: Any) -> bool:
@@ -200,7 +194,7 @@ class Decoder:
         self._runner.model.lm_head.cpu_linear = self._project  # an update gives the layer torch's product again
 
     def takes_adapters(self, handle: SharedMemoryHandle) -> bool:
-        """A merge into bfloat16 would round small updates away. In float32 it is exact."""
+        """In float32 a merge is exact and the model small, so that adapters would only slow its passes."""
         return self._dtype == torch.bfloat16 and adapting.takes_adapters(self._kernel, handle)
 
     def adapt(self, factors: Mapping[str, torch.Tensor]) -> None:
@@ -208,7 +202,7 @@ class Decoder:
 
     def share_weights(self, folder: Path) -> None:
         model = self._runner.model.model
-        if _shares_weights(model):
+        if self._dtype == torch.bfloat16 and sum(weight.nbytes for weight in model.parameters()) >= SHARED_BYTES:
             adapting.share_weights(self._kernel, model.embed_tokens.weight, folder)
             self._head.reload()
 
@@ -218,7 +212,10 @@ class Decoder:
         has_plain_logits = processor.scale == 1 and processor.soft_cap is None and len(self._head.weight) == vocabulary
 
         def embed(tokens: torch.Tensor) -> Any:
-            return take_rows(model.model.embed_tokens.weight, tokens)
+            if self._kernel.pool is None:
+                return self._embed(tokens)
+            # torch's threads would go on spinning beside those of the pool.
+            return torch.from_numpy(model.model.embed_tokens.weight.detach().numpy()[tokens.numpy()])
 
         def head(hidden: torch.Tensor, temperatures: Sequence[float]) -> Any:
             if isinstance(self._head, RoundedHead) and has_plain_logits:
@@ -230,7 +227,7 @@ class Decoder:
     def _project(self, hidden: torch.Tensor, weight: torch.Tensor, bias: torch.Tensor | None) -> torch.Tensor:
         assert weight.data_ptr() == self._head.weight.data_ptr()
         if isinstance(self._head, RoundedHead):
-            logits = self._head.project(hidden.float())
+            logits = self._head.project(hidden)
             return logits if bias is None else logits + bias
         return project(self._library, hidden, self._head, bias, self._threads)
 

@@ -39,7 +39,7 @@ void round_matrix(struct pool *pool, const struct matrix *matrix, const float *w
 struct operand {
     const float *values;
     long stride;
-    const stored *norm;
+    const float *norm;
     float epsilon;
 };
 
@@ -53,9 +53,9 @@ static void prepare_row(const void *step, long row, int thread)
     const struct preparation *p = step;
     const long depth = p->product->matrix->depth;
     const float *values = p->from.values + row * p->from.stride;
-    float normed[depth * GROUP], spare[depth * GROUP];
+    float normed[depth * GROUP];
     if (p->from.norm)
-        normalise(values, read_floats(p->from.norm, depth * GROUP, spare), depth * GROUP, p->from.epsilon, normed);
+        normalise(values, p->from.norm, depth * GROUP, p->from.epsilon, normed);
     quantise_row(&p->product->inputs, row, p->from.norm ? normed : values, depth);
 }
 
@@ -92,10 +92,15 @@ static void rotate_row(const void *step, long row, int thread)
 {
     const struct pass *p = step;
     const struct heads heads = p->model->heads;
+    const long half = heads.width / 2;
     const float *angles = p->model->angles + p->step->positions[row] * heads.width;
     float *x = p->qkv + row * count_projected(p->model);
-    for (long head = 0; head < heads.queries + heads.keys; head++)
-        rotate_pairs(x + head * heads.width, heads.width / 2, angles);
+    for (long head = 0; head < heads.queries + heads.keys; head++, x += heads.width)
+        for (long i = 0; i < half; i += LANES) {
+            const vec a = load(x + i), b = load(x + half + i), cosine = load(angles + i), sine = load(angles + half + i);
+            store(x + i, a * cosine - b * sine);
+            store(x + half + i, b * cosine + a * sine);
+        }
 }
 
 static void write_slot(const void *step, long write, int thread)
@@ -105,7 +110,7 @@ static void write_slot(const void *step, long write, int thread)
     const float *keys = p->qkv + p->step->sources[write] * count_projected(m) + m->heads.queries * m->heads.width;
     /* A key's features lie in as many lines, which stores alone would fetch one after the other. */
     const long slot = p->step->slots[write], size = m->size, width = m->heads.width;
-    const stored *block = p->layer->cache + slot / size * m->block_stride;
+    const float *block = p->layer->cache + slot / size * m->block_stride;
     for (long head = 0; head < m->heads.keys; head++)
         for (long f = 0; f < width; f++)
             __builtin_prefetch(block + (2 * head * width + f) * size + slot % size, 0, 2);
@@ -163,10 +168,8 @@ int decode(const struct model *m, const struct step *s)
         p.gated = p.qkv + projected, p.scratch = p.gated + gated;
         for (; p.layer < m->layers + m->count; p.layer++)
             run_layer(&p);
-        float spare[m->hidden];
-        const float *norm = read_floats(m->norm, m->hidden, spare);
         for (float *row = s->hidden; row < s->hidden + s->count * m->hidden; row += m->hidden)
-            normalise(row, norm, m->hidden, m->epsilon, row);
+            normalise(row, m->norm, m->hidden, m->epsilon, row);
     }
     free(p.inputs.levels);
     free(p.qkv);

@@ -1,12 +1,10 @@
-"""Copies of weights as integers of 13 bits, for the kernel that multiplies these (rounded.h)."""
+"""Copies of float32 weights as integers of 13 bits, for the kernel that multiplies these (rounded.h)."""
 
 import ctypes
 import weakref
 from collections.abc import Sequence
 from ctypes import c_long, c_void_p
-from dataclasses import dataclass
 
-import numpy as np
 import torch
 
 from rollout.cpu.screen import Screen, Screening, can_screen
@@ -19,23 +17,6 @@ REACH = 9.0
 
 class _Matrix(ctypes.Structure):
     _fields_ = [("groups", c_void_p), ("bias", c_void_p), ("tiles", c_long), ("depth", c_long)]
-
-
-@dataclass(frozen=True, kw_only=True, slots=True)
-class Adapter:
-    """Adds `left` [F, R] @ `right` [R, in], both float32, to the rows of a matrix from `first` on."""
-
-    left: torch.Tensor
-    right: torch.Tensor
-    first: int = 0
-
-
-def take_rows(weight: torch.Tensor, rows: torch.Tensor) -> torch.Tensor:
-    """These rows in float32. It uses numpy, because torch's threads would go on spinning beside those of a pool."""
-    if weight.dtype == torch.float32:
-        return torch.from_numpy(weight.detach().numpy()[rows.numpy()])
-    upper_halves = weight.detach().view(torch.uint16).numpy()[rows.numpy()]
-    return torch.from_numpy((upper_halves.astype(np.uint32) << 16).view(np.float32))
 
 
 def rounds_weights(library: ctypes.CDLL) -> bool:
@@ -63,37 +44,30 @@ class RoundedMatrix:
         self, pool: ThreadPool, weight: torch.Tensor, *, bias: torch.Tensor | None = None, gated: bool = False
     ) -> None:
         assert weight.is_contiguous()
+        assert weight.dtype == torch.float32
         assert weight.shape[1] % GROUP == 0
         self.weight = weight
         self._pool = pool
         self._bias = bias
         self._gated = gated
-        self._adapters: Sequence[Adapter] = ()
         tile_outputs = c_long.in_dll(pool.library, "tile_outputs").value
         group_bytes = c_long.in_dll(pool.library, "group_bytes").value
         tiles, depth = -(-len(weight) // tile_outputs), weight.shape[1] // GROUP
         self._groups = torch.zeros(tiles * depth * group_bytes, dtype=torch.uint8)
-        self._padded_bias = torch.zeros(tiles * tile_outputs, dtype=torch.float32)
+        self._padded_bias = weight.new_zeros(tiles * tile_outputs)
         self.place = _Matrix(self._groups.data_ptr(), self._padded_bias.data_ptr(), tiles, depth)
         self.reload()
 
-    def adapt(self, adapters: Sequence[Adapter]) -> None:
-        """Replaces the adapters. They are added to the weights in float32, and the sum is rounded."""
-        if adapters or self._adapters:
-            self._adapters = adapters
-            self.reload()
+    def adapt(self, adapters: Sequence[object]) -> None:
+        assert not adapters, "adapters are merged into float32 weights"
 
     def reload(self) -> None:
         """Must be called after the weights or the bias have changed."""
-        weight = self.weight.detach().to(torch.float32, copy=bool(self._adapters))
-        bias = None if self._bias is None else self._bias.float()
-        for adapter in self._adapters:
-            weight[adapter.first : adapter.first + len(adapter.left)].addmm_(adapter.left, adapter.right)
         self._pool.library.round_matrix(
             self._pool.address,
             ctypes.byref(self.place),
-            c_void_p(weight.data_ptr()),
-            None if bias is None else c_void_p(bias.data_ptr()),
+            c_void_p(self.weight.data_ptr()),
+            None if self._bias is None else c_void_p(self._bias.data_ptr()),
             c_long(len(self.weight)),
             c_long(self._gated),
         )

@@ -19,10 +19,10 @@ typedef uint16_t wrapping __attribute__((vector_size(BYTES)));
 typedef int32_t four_bytes __attribute__((may_alias));
 
 struct screen {
-    const stored *weights; /* [tokens, width] */
-    float *mean;           /* [width]: of the weights' rows. It would only take up their bits */
-    uint8_t *bytes;        /* [tiles, width / 4, SCREEN_TOKENS, 4] */
-    float *scales;         /* [tokens] */
+    const float *weights; /* [tokens, width] */
+    const float *mean;    /* [width]: of the weights' rows. It would only take up their bits */
+    uint8_t *bytes;       /* [tiles, width / 4, SCREEN_TOKENS, 4] */
+    float *scales;        /* [tokens] */
     long tokens, width;
     float largest_scale;
 };
@@ -75,19 +75,15 @@ INLINE float choose_scale(const float *values, int most)
     return fmaxf(fmaxf(by_norm, find_top_lane(largest) / most), 1e-15f);
 }
 
-/* Fills the rest from the weights. `mean` and `largest_scale` are zero before. */
+/* Fills `bytes` and the scales from the weights and their mean. */
 void fill_screen(struct screen *s)
 {
-    for (long token = 0; token < s->tokens; token++)
-        for (long i = 0; i < s->width; i++)
-            s->mean[i] += widen(s->weights[token * s->width + i]);
-    for (long i = 0; i < s->width; i++)
-        s->mean[i] /= s->tokens;
+    s->largest_scale = 0;
     for (long token = 0; token < s->tokens; token++) {
         float centred[s->width], scale = 0;
         uint8_t rounded[s->width];
         for (long i = 0; i < s->width; i++)
-            centred[i] = widen(s->weights[token * s->width + i]) - s->mean[i];
+            centred[i] = s->weights[token * s->width + i] - s->mean[i];
         for (long i = 0; i < s->width; i += SCREEN_INPUTS)
             scale = fmaxf(scale, choose_scale(centred + i, OFFSET - 1));
         for (long i = 0; i < s->width; i++)
@@ -192,9 +188,7 @@ INLINE float find_best_logit(const float *logits, long tokens)
 INLINE void refine_logit(const struct screening *s, long row, long token)
 {
     const long width = s->screen->width;
-    float spare[width];
-    const float *weights = read_floats(s->screen->weights + token * width, width, spare);
-    s->logits[row * s->stride + token] = dot(s->hidden + row * width, weights, width);
+    s->logits[row * s->stride + token] = dot(s->hidden + row * width, s->screen->weights + token * width, width);
 }
 
 /* Makes the likely logits of a row exact, or marks it as flat if there are more than `most`. */

@@ -33,20 +33,18 @@ class _Screening(ctypes.Structure):
 
 def can_screen(weight: torch.Tensor) -> bool:
     """Whether a `Screen` takes this output layer [V, H]."""
-    if not weight.is_cpu or weight.ndim != 2 or not weight.is_contiguous():
+    if not weight.is_cpu or weight.dtype != torch.float32 or weight.ndim != 2 or not weight.is_contiguous():
         return False
     return len(weight) % _TOKENS == 0 and weight.shape[1] % _INPUTS == 0
 
 
 class Screen:
-    """The copy of `weight` for a library that includes screen.h, and stores weights in the same format. It is out of
-    date once the weights change.
-    """
+    """The copy of `weight` for a library that includes screen.h. It is out of date once the weights change."""
 
     def __init__(self, library: ctypes.CDLL, weight: torch.Tensor) -> None:
         assert can_screen(weight)
         self.weight = weight.detach()
-        mean = torch.zeros(weight.shape[1], dtype=torch.float32)
+        mean = torch.from_numpy(self.weight.numpy().mean(axis=0))  # torch's would depend on its threads
         self._tensors = (self.weight, mean, torch.empty_like(weight, dtype=torch.uint8), mean.new_empty(len(weight)))
         self.place = _Screen(*(tensor.data_ptr() for tensor in self._tensors), *weight.shape)
         library.fill_screen(ctypes.byref(self.place))

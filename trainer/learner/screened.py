@@ -26,7 +26,7 @@ MOST_ROWS = 256
 
 def build_screen(weight: torch.Tensor) -> Screen | None:
     """Returns the screen of an output layer [V, H], or None if the layer is trained or gains nothing from one."""
-    if weight.requires_grad or weight.dtype != torch.float32 or not can_screen(weight) or len(weight) < LEAST_TOKENS:
+    if weight.requires_grad or not can_screen(weight) or len(weight) < LEAST_TOKENS:
         return None
     library = load_kernels()
     return None if library is None else Screen(library, weight)

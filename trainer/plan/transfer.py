@@ -32,13 +32,6 @@ def keeps_adapters(config: TrainConfig, shape: ModelShape) -> bool:
     return sends_adapters(config) and on_this_cpu and has_kernel and engine.prefix_caching and in_bfloat16
 
 
-def count_rounded(config: TrainConfig, shape: ModelShape) -> float:
-    """The copy of the weights in 16 bits that the kernel of an engine on a CPU multiplies (rollout/cpu/rounded.py)."""
-    engine, copy = config.rollout.engine, 2.0 * shape.parameters
-    has_copy = engine.fused_decoding and (engine.dtype == "float32" or copy < SHARED_BYTES)
-    return copy if has_copy else 0.0
-
-
 def count_shared(config: TrainConfig, shape: ModelShape) -> float:
     """The weights that an engine reads from the same pages as the learner: all but those of queries, keys and values,
     which a file does not have side by side.
