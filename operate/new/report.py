@@ -20,10 +20,11 @@ SHOWN = 20
 GAINS = {
     0: "Without questions of your own, nothing can show a gain: the project will answer as `quorum ask --db` does",
     1: "With so few questions, expect about the accuracy of `quorum ask --db`, which needs no training",
-    25: "With so many questions, expect a few points at most over `quorum ask --db`, which needs no training",
+    25: "With so many questions, expect about 4 points more than `quorum ask --db`, which needs no training",
+    100: "With so many questions, expect about 7 points more than `quorum ask --db`, which needs no training",
     300: "With so many questions, expect a clear gain over `quorum ask --db`, the more so if they are much alike",
 }
-"""From each number of the user's own questions on, what a training is likely to gain."""
+"""From each number of the user's own questions on, what a training is likely to gain (trials/projects)."""
 _KINDS = {(True, False): "with SQL", (False, True): "with an answer", (True, True): "with both"}
 
 

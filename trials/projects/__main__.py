@@ -22,8 +22,8 @@ from trials.projects.results import SIZES, Result, Side, add_result, read_result
 from trials.projects.splits import NAMES, Split, read_split
 
 
-def train_project(split: Split, size: str, folder: Path, options: Sequence[str]) -> Path:
-    """Returns the project. `options` are those of `quorum new`. Raises QuorumError."""
+def train_project(split: Split, size: str, folder: Path, options: Sequence[str], settings: Sequence[str] = ()) -> Path:
+    """Returns the project. `options` are for `quorum new`, and `settings` for `quorum train`. Raises QuorumError."""
     project = folder / "project"
     new = ["new", str(project), "--db", str(split.database), *options]
     if size != "none":
@@ -31,7 +31,7 @@ def train_project(split: Split, size: str, folder: Path, options: Sequence[str])
         new += ["--questions", str(split.write(lines, folder / "questions.jsonl"))]
     if not project.exists():
         _run_quorum(new, folder / "new.log")
-    _run_quorum(["train", f"config={project / SETTINGS}", "resume=auto"], folder / "train.log")
+    _run_quorum(["train", f"config={project / SETTINGS}", "resume=auto", *settings], folder / "train.log")
     return project
 
 
@@ -60,6 +60,7 @@ def main(arguments: Sequence[str]) -> int:
     parser.add_argument("--databases", nargs="*", choices=NAMES, default=NAMES)
     parser.add_argument("--sizes", nargs="*", choices=SIZES, default=SIZES)
     parser.add_argument("--minutes", help="for `quorum new`")
+    parser.add_argument("--settings", nargs="*", default=[], help="for `quorum train`")
     given = parser.parse_args(arguments)
 
     splits = {name: read_split(given.data, name) for name in given.databases}
@@ -68,7 +69,8 @@ def main(arguments: Sequence[str]) -> int:
         say(f"{name}, with {size} of its training questions")
         folder = given.folder / f"{name}-{size}"
         folder.mkdir(parents=True, exist_ok=True)
-        project = train_project(splits[name], size, folder, ["--minutes", given.minutes] if given.minutes else [])
+        options = ["--minutes", given.minutes] if given.minutes else []
+        project = train_project(splits[name], size, folder, options, given.settings)
         own, default = score_project(project, splits[name], folder)
         add_result(given.results, Result(database=name, size=size, minutes=given.minutes, project=own, default=default))
     sys.stdout.writelines(f"{line}\n" for line in aligned(tabulate(read_results(given.results))))

@@ -7,11 +7,12 @@ from statistics import fmean
 from pydantic import BaseModel
 
 from records.files import read_rows
+from records.statistics.intervals import difference_interval
 from trials.business.contestant import Verdict
 
 SIZES = ("none", "30", "all")
 HEADINGS = (
-    *("questions", "database", "test", "project", "no training", "won", "lost"),
+    *("questions", "database", "test", "project", "no training", "won", "lost", "gain, points"),
     *("right, doubted", "wrong, doubted", "the same without training", "time"),
 )
 
@@ -79,8 +80,10 @@ def _describe(results: Sequence[Result]) -> list[str]:
         pairs.count((True, False)),
         pairs.count((False, True)),
     )
+    gain = difference_interval([own - other for own, other in pairs])
     return [
         *map(str, counts),
+        f"{100 * gain.mean:+.1f} ({100 * gain.low:+.1f} to {100 * gain.high:+.1f})",
         _share_doubted(project, "r"),
         _share_doubted(project, "w"),
         f"{_share_doubted(default, 'r')} and {_share_doubted(default, 'w')}",

@@ -9,4 +9,5 @@ def test_projects_of_one_size_are_counted_together(tmp_path):
         sides = {"project": Side(verdicts=project, seconds=seconds), "default": Side(verdicts=default, seconds=1.0)}
         add_result(file, Result(database=database, size="30", minutes=None, **sides))
     *_, together = tabulate(read_results(file))
+    assert together.pop(7).startswith("+33.3 (-")
     assert together == ["30", "together", "6", "4", "2", "3", "1", "50 %", "50 %", "0 % and 33 %", "2.00"]
