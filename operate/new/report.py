@@ -56,11 +56,15 @@ def describe_questions(project: Project, found: Questions, train: int, heldout: 
         yield f"{project.folder / GROWN}: {_count(made, 'synthetic question')} to fill the gaps in yours"
 
 
+def describe_gain(own_questions: int) -> str:
+    return GAINS[max(least for least in GAINS if least <= own_questions)]
+
+
 def describe_next(project: Project, found: Questions, train: int, question: str, experiment: str) -> Iterator[str]:
     """Advice for questions that are too few or made, and the three commands. `train` includes the made ones."""
     folder = project.folder
     own = sum(not one.task.made for one in found.usable)
-    yield f"{GAINS[max(least for least in GAINS if least <= own)]} (docs/results.md).\n"
+    yield f"{describe_gain(own)} (docs/results.md).\n"
     if found.file is None:
         yield f"A score on synthetic questions says little about real ones: put your own into {folder / HELDOUT}.\n"
     elif train < FEW and experiment not in FEW_QUESTIONS.values():  # those are meant for few

@@ -1,6 +1,10 @@
 """The figures of the trial that compares projects with no training."""
 
-from trials.projects.results import Result, Side, add_result, read_results, tabulate
+import pytest
+
+from operate.new.report import describe_gain
+from tests.support.paths import ROOT
+from trials.projects.results import HEADINGS, Result, Side, add_result, read_results, tabulate
 
 
 def test_projects_of_one_size_are_counted_together(tmp_path):
@@ -11,3 +15,11 @@ def test_projects_of_one_size_are_counted_together(tmp_path):
     *_, together = tabulate(read_results(file))
     assert together.pop(7).startswith("+33.3 (-")
     assert together == ["30", "together", "6", "4", "2", "3", "1", "50 %", "50 %", "0 % and 33 %", "2.00"]
+
+
+@pytest.mark.parametrize(("size", "questions"), [("30", 30), ("all", 100), ("all", 236)])
+def test_quorum_new_names_the_measured_gain(size, questions):
+    rows = tabulate(read_results(ROOT / "docs/results/projects.jsonl"))
+    (together,) = (row for row in rows if list(row[:2]) == [size, "together"])
+    points = float(together[HEADINGS.index("gain, points")].split()[0])
+    assert f"about {points:.0f} points more" in describe_gain(questions)
