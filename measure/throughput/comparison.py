@@ -154,7 +154,7 @@ def _describe_arithmetic(result: dict[str, Any]) -> list[str]:
         f"a step that shares only prompts and whole equal completions, and freezes nothing, has {gflop:.1f} GFLOP: "
         f"{floor['floor_s']:.3f} s at the peak of {floor['peak_gflops']:.0f} GFLOP/s; "
         f"ours takes {floor['ours_over_floor']:.1f}x that time, TRL's {floor['trl_over_floor']:.1f}x",
-        f"we compute less: the linear layers of our prefix trees, without the KL reference, use of that peak {shares}",
+        f"we compute less than that; share of the peak in the linear layers of our prefix trees: {shares}",
     ]
 
 
