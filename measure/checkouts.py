@@ -7,7 +7,8 @@ the peak of all processes of a run.
 `--measures adapters` is for a model of billions of weights, and is not among the default ones. Both train adapters of
 rank 8 on bfloat16 weights, with one group of 8 completions a step, which is what fits into 24 GiB with older code.
 
-`--measures finer_small` times the GRPO of that recipe on the demo databases. It needs no `--data`.
+`--measures finer_small` times the GRPO of that recipe on the demo databases, and `vote` its first evaluation, with 30
+candidates for each of 100 questions. They need no `--data`. Each round of a training has another seed.
 `--measures sft_start` times a whole run of `quorum sft` with one step and empty caches.
 """
 
@@ -54,8 +55,13 @@ FINER_SMALL = (
 @dataclass(frozen=True, kw_only=True, slots=True)
 class Speed:
     per_second: float
-    """Completions of GRPO, examples of SFT, runs of one SFT step, or candidates of the benchmark."""
+    """Completions of GRPO, examples of SFT, runs of one SFT step, candidates of the benchmark, or voted questions."""
     peak_gib: float | None = None
+    sampled_per_second: float | None = None
+    """Tokens of GRPO, in the time of sampling alone."""
+    reward: float | None = None
+    """The mean over the counted steps, like `mismatch`, the difference between engine and learner in nats a token."""
+    mismatch: float | None = None
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -65,6 +71,8 @@ class Side:
     checkout: Path
     folder: Path
     given: argparse.Namespace
+    settings: Sequence[str] = ()
+    """Of this side's trainings."""
 
     def run(self, module: str, *settings: str) -> None:
         """Raises RunFailed."""
@@ -79,7 +87,7 @@ class Side:
     def train(self, module: str, *settings: str, recipe: Sequence[str] = RECIPE) -> list[dict[str, float]]:
         """The rows of metrics of a run of the recipe."""
         place = (f"run.dir={quoted(str(self.folder.parent))}", f"run.name={self.folder.name}")
-        self.run(module, *recipe, *place, *self.given.settings, *settings)
+        self.run(module, *recipe, *place, *self.given.settings, *self.settings, *settings)
         return list(read_rows(self.folder / METRICS))
 
 
@@ -96,10 +104,28 @@ def finer_small(side: Side) -> Speed:
     return _rate_of_steps(side.train("trainer", f"pipeline.steps={side.given.steps + 1}", recipe=FINER_SMALL))
 
 
+def vote(side: Side) -> Speed:
+    rows = side.train("trainer", "pipeline.steps=1", recipe=[one for one in FINER_SMALL if ".before=" not in one])
+    evaluated = next(row for row in rows if "perf/evaluate_s" in row)
+    return Speed(per_second=evaluated["eval/tasks"] / evaluated["perf/evaluate_s"], peak_gib=_peak(rows))
+
+
 def _rate_of_steps(rows: Sequence[dict[str, float]]) -> Speed:
     counted = [row for row in rows if row["step"] > 1 and "perf/step_s" in row]
+
+    def mean(name: str) -> float | None:
+        values = [row[name] for row in counted if name in row]
+        return statistics.fmean(values) if values else None
+
     completions, seconds = (sum(row[f"perf/{name}"] for row in counted) for name in ("completions", "step_s"))
-    return Speed(per_second=completions / seconds, peak_gib=_peak(rows))
+    tokens, sampling_s = mean("perf/generated_tokens"), mean("perf/generate_s")
+    return Speed(
+        per_second=completions / seconds,
+        peak_gib=_peak(rows),
+        sampled_per_second=tokens / sampling_s if tokens and sampling_s else None,
+        reward=mean("reward/total/mean"),
+        mismatch=mean("mismatch/logp_abs_mean"),
+    )
 
 
 def sft(side: Side) -> Speed:
@@ -148,6 +174,7 @@ MEASURES: dict[str, Callable[[Side], Speed]] = {
     "candidates": candidates,
     "adapters": adapters,
     "finer_small": finer_small,
+    "vote": vote,
 }
 
 
@@ -156,14 +183,16 @@ def compare(given: argparse.Namespace) -> dict[str, dict[str, list[Speed]]]:
     found: dict[str, dict[str, list[Speed]]] = {name: {"other": [], "this": []} for name in given.measures}
     for number in range(given.rounds):
         others: dict[str, Speed] = {}
+        seed = (f"seed={number}",)
         for name, sides in found.items():
             plain = "grpo" if name in VARIANTS else name
             if plain not in others:
                 folder = given.output / f"{plain}-other-{number}"
-                others[plain] = MEASURES[plain](Side(checkout=given.other, folder=folder, given=given))
+                other = Side(checkout=given.other, folder=folder, given=given, settings=(*seed, *given.other_settings))
+                others[plain] = MEASURES[plain](other)
             sides["other"].append(others[plain])
             folder = given.output / f"{name}-this-{number}"
-            sides["this"].append(MEASURES[name](Side(checkout=ROOT, folder=folder, given=given)))
+            sides["this"].append(MEASURES[name](Side(checkout=ROOT, folder=folder, given=given, settings=seed)))
     return found
 
 
@@ -195,13 +224,14 @@ def _arguments() -> argparse.Namespace:
     parser.add_argument("--steps", type=int, default=8, help="counted steps of a training (default: 8)")
     parser.add_argument("--questions", type=int, default=48, help="questions of the benchmark (default: 48)")
     parser.add_argument("--settings", nargs="+", default=[], help="further settings of every training")
+    parser.add_argument("--other-settings", nargs="+", default=[], help="those of the other checkout's alone")
     parser.add_argument("--rounds", type=int, default=1)
     given = parser.parse_args()
     given.measures = [name for name in MEASURES if name in given.measures]
     needed = [given.other / "trainer/__main__.py", given.model / "config.json"]
     if given.data is not None:
         needed.append(given.data / "train_rows.json")
-    elif given.measures != ["finer_small"]:
+    elif not set(given.measures) <= {"finer_small", "vote"}:
         parser.error("these measures need --data")
     for file in needed:
         if not file.is_file():

@@ -33,6 +33,7 @@ from rollout.vllm_backend import (
     build_engine,
     choose_scheduler,
     keeps_adapters,
+    keeps_only_rounded,
     load_in_place,
     prepare_engine,
     release_memory,
@@ -74,7 +75,7 @@ class RolloutEngine:
         self._scheduler.version = spec.version
         self._requests: dict[str, GenerationRequest] = {}
         self._session: int | None = None
-        self._folder: Path | None = folder.resolve()
+        self._folder = None if keeps_only_rounded(self._engine, spec) else folder.resolve()
         """The folder whose weights vLLM holds unchanged."""
         self._last_update: WeightHandle | None = None
         self._broken = self._asleep = self._weights_dropped = False
@@ -184,16 +185,16 @@ class RolloutEngine:
             self._call("start_weight_update")
             self._call(*choose_update(handle))
             self._call("finish_weight_update")
-        weights_changed(self._engine, self._spec, list_changed(handle))
+            weights_changed(self._engine, self._spec, list_changed(handle))
 
     def _adapt(self, handle: SharedMemoryHandle) -> None:
         assert handle.base is not None
         folder = Path(handle.base.folder).resolve()
         if self._folder != folder:
             self._load(replace(handle, tensors=()), rank_offset=1)  # without adapters, it is the base
-            share_weights(self._engine, folder)
+            share_weights(self._engine, self._spec, folder)
             self._folder = folder
-        set_adapters(self._engine, handle)
+        set_adapters(self._engine, self._spec, handle)
 
     def sleep(self) -> None:
         """Frees the GPU memory of weights and cache, until the next group or update. An engine with groups stays awake,

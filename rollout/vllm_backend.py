@@ -12,7 +12,7 @@ import tempfile
 from collections.abc import Sequence
 from contextlib import AbstractContextManager
 from pathlib import Path
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from conf.errors import first_line
 from conf.garbage import postpone_full_collections
@@ -28,7 +28,10 @@ from rollout.port import EngineSpec
 from rollout.preflight import check_memory, check_model_folder
 from rollout.scheduling import Scheduler, VllmScheduler
 from rollout.vllm_parts import adopt, check_parts, cpu_misfit, is_tested_release, part
-from rollout.weights.handle import WeightHandle, base_of
+from rollout.weights.handle import SharedMemoryHandle, WeightHandle
+
+if TYPE_CHECKING:
+    from rollout.cpu.decoder import Decoder
 
 GIB = 2**30
 SMALL_POLICY = 2**26
@@ -182,61 +185,79 @@ def _speed_up(engine: Any, spec: EngineSpec) -> list[str | None]:
         return []
     rounds = not spec.exact and may_round(spec.engine, Path(spec.model))
     faults: list[str | None] = engine.collective_rpc(decoder.install, args=(spec.engine.threads, rounds))
-    share_weights(engine, Path(spec.model))
+    share_weights(engine, spec, Path(spec.model))
     return faults
 
 
-def share_weights(engine: Any, folder: Path) -> None:
-    """For an engine that is prepared for the kernel, and has just loaded the weights of `folder`: a large model is then
-    read from the pages of its files.
+def _find_decoder(engine: Any, spec: EngineSpec) -> "Decoder | None":
+    """The kernel of a prepared engine, if it has one."""
+    if spec.accelerator != "cpu" or not spec.engine.fused_decoding or cpu_misfit():
+        return None
+    from rollout.cpu import decoder
+
+    found: Decoder | None = engine.collective_rpc(decoder.find_decoder)[0]
+    return found
+
+
+def _find_scheduled(engine: Any, spec: EngineSpec) -> "Decoder | None":
+    """The same, if all its passes come from our scheduler. That knows no grammars, and always shares what sequences
+    begin with.
     """
-    from rollout.cpu import decoder
-
-    if any(folder.glob("model*.safetensors")):
-        engine.collective_rpc(decoder.share_weights, args=(folder,))
+    return _find_decoder(engine, spec) if spec.engine.prefix_caching and spec.structure is None else None
 
 
-def keeps_adapters(engine: Any, spec: EngineSpec, handle: WeightHandle) -> bool:
+def share_weights(engine: Any, spec: EngineSpec, folder: Path) -> None:
+    """For an engine that has just loaded the weights of `folder`: with the kernel, a large model is then read from the
+    pages of its files.
+    """
+    if (decoder := _find_decoder(engine, spec)) and any(folder.glob("model*.safetensors")):
+        decoder.share_weights(folder)
+
+
+def keeps_adapters(engine: Any, spec: EngineSpec, handle: SharedMemoryHandle) -> bool:
     """Whether the engine takes this update with `set_adapters`, and need not merge it."""
-    if base_of(handle) is None or not _schedules(spec):
-        return False
-    from rollout.cpu import decoder
+    decoder = None if handle.base is None else _find_scheduled(engine, spec)
+    return decoder is not None and decoder.takes_adapters(handle)
 
-    return all(engine.collective_rpc(decoder.takes_adapters, args=(handle,)))
+
+def keeps_only_rounded(engine: Any, spec: EngineSpec) -> bool:
+    """Whether `choose_scheduler` releases vLLM's matrices, because its passes read only the kernel's rounded copy."""
+    decoder = _find_scheduled(engine, spec)
+    return decoder is not None and decoder.rounds_weights
 
 
 def load_in_place(engine: Any, spec: EngineSpec, handle: WeightHandle) -> bool:
     """Loads an update without vLLM's slower reload if it can, and returns whether it did. Raises WeightUpdateFailed."""
-    if base_of(handle) is not None or not _schedules(spec):
+    from rollout.weights.receiver import view_tensors
+
+    if not isinstance(handle, SharedMemoryHandle) or handle.base is not None:
         return False
-    from rollout.cpu import decoder
+    decoder = _find_scheduled(engine, spec)
+    if decoder is None or not decoder.rounds_weights:
+        return False
+    with view_tensors(handle) as tensors:
+        decoder.load(tensors)
+    return True
 
-    return all(engine.collective_rpc(decoder.load_in_place, args=(handle,)))
 
-
-def set_adapters(engine: Any, handle: WeightHandle) -> None:
+def set_adapters(engine: Any, spec: EngineSpec, handle: SharedMemoryHandle) -> None:
     """The engine must have the weights below these adapters. Raises WeightUpdateFailed."""
-    from rollout.cpu import decoder
+    from rollout.weights.receiver import copy_tensors
 
-    engine.collective_rpc(decoder.adapt, args=(handle,))
+    decoder = _find_scheduled(engine, spec)
+    assert decoder is not None, "ask `keeps_adapters` first"
+    decoder.adapt(copy_tensors(handle))
 
 
 def choose_scheduler(engine: Any, spec: EngineSpec, collector: Collector, stop: Sequence[int]) -> Scheduler:
-    """Ours if a prepared engine has the kernel, and otherwise vLLM's. Ours knows no grammars, and always shares what
-    sequences begin with.
-    """
-    if _schedules(spec):
-        from rollout.cpu import decoder, drafting, scheduler
+    """Ours if it serves a prepared engine, and otherwise vLLM's."""
+    decoder = _find_scheduled(engine, spec)
+    if decoder is None:
+        return VllmScheduler(engine, collector, stop=stop, structure=spec.structure)
+    from rollout.cpu import drafting, scheduler
 
-        (passes,) = engine.collective_rpc(decoder.find_passes)
-        if passes is not None:
-            drafts = drafting.Drafting(stop, rounded=passes.rounds_weights) if is_large(Path(spec.model)) else None
-            return scheduler.BranchScheduler(passes, spec.engine, stop=stop, seed=spec.seed, drafting=drafts)
-    return VllmScheduler(engine, collector, stop=stop, structure=spec.structure)
-
-
-def _schedules(spec: EngineSpec) -> bool:
-    return _fuses(spec) and spec.engine.prefix_caching and spec.structure is None
+    drafts = drafting.Drafting(stop, rounded=decoder.rounds_weights) if is_large(Path(spec.model)) else None
+    return scheduler.BranchScheduler(decoder.make_passes(), spec.engine, stop=stop, seed=spec.seed, drafting=drafts)
 
 
 def is_large(model: Path) -> bool:
@@ -245,8 +266,8 @@ def is_large(model: Path) -> bool:
 
 
 def may_round(config: EngineConfig, model: Path) -> bool:
-    """Whether an engine on a CPU may multiply this model's float32 weights as integers (rollout/cpu/rounded.py)."""
-    return config.dtype == "float32" and config.fused_decoding and is_large(model)
+    """Whether an engine on a CPU may multiply this model's weights as integers (rollout/cpu/rounded.py)."""
+    return config.fused_decoding and is_large(model)
 
 
 def _describe_processor(spec: EngineSpec) -> str | None:
@@ -263,10 +284,8 @@ def _describe_processor(spec: EngineSpec) -> str | None:
 
 def weights_changed(engine: Any, spec: EngineSpec, names: Sequence[str]) -> None:
     """Must be called after an update of these weights."""
-    if spec.accelerator == "cpu" and spec.engine.fused_decoding and not cpu_misfit():
-        from rollout.cpu import decoder
-
-        engine.collective_rpc(decoder.reload, args=(names,))
+    if decoder := _find_decoder(engine, spec):
+        decoder.reload(names)
 
 
 def release_memory(engine: Any, spec: EngineSpec) -> None:

@@ -73,8 +73,9 @@ class EngineConfig(Section):
         Needs(".tensor_parallel_size=1", off=False),
     ] = True
     """CPU only: run each forward pass of a Qwen2, Llama or SmolLM3 model as one call of a kernel of this project. It
-    needs enforce_eager=true and a C compiler, with OpenMP for several threads. It rounds float32 weights to 13 bits if
-    the model's files exceed 64 MiB. false, and bfloat16 on a processor with AMX: vLLM's own forward pass."""
+    needs enforce_eager=true and a C compiler, with OpenMP for several threads. It rounds the weights to 13 bits if the
+    model's files exceed 64 MiB, except bfloat16 weights of 1 GiB or more. false, and bfloat16 on a processor with AMX:
+    vLLM's own forward pass."""
 
     def check_step(self, max_model_len: int, name: str) -> None:
         """Raises ValueError when a step has too few tokens for all sequences, which vLLM would refuse. `name` is the

@@ -34,8 +34,7 @@ def ours(config: TrainConfig, policy: Path, steps: Steps, spec: Mapping[str, Any
     on_gpu = config.cluster.accelerator == "gpu"
     device = "cuda" if on_gpu else "cpu"
     model = load_model(str(policy), packing=spec["system"], device=device, dtype=torch.float32)
-    if on_gpu or config.learner.dtype == "float32":
-        fuse(model, device)
+    fuse(model, device)
     examples = [example for step in steps for example in step]
     size = len(steps[0])
     ends: list[float] = []

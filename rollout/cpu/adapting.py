@@ -10,6 +10,7 @@ from pathlib import Path
 import torch
 
 from rollout.cpu.kernel import Adapter, Kernel
+from rollout.cpu.rounded import RoundedMatrix
 from rollout.weights.handle import LEFT, RIGHT, SharedMemoryHandle
 from rollout.weights.mapped import MappedWeights
 
@@ -27,6 +28,18 @@ def _list_matrices(kernel: Kernel) -> Iterator[tuple[int, str, Sequence[str]]]:
     for layer in range(len(kernel.matrices)):
         for matrix, modules in SOURCES.items():
             yield layer, matrix, [f"model.layers.{layer}.{module}.weight" for module in modules]
+
+
+def locate_rows(kernel: Kernel) -> dict[str, tuple[RoundedMatrix, int]]:
+    """For each weight of a checkpoint that the kernel rounds: its matrix, and its first row there."""
+    queries, keys = (kernel.model.angles.shape[1] * heads for heads in (kernel.model.heads, kernel.model.key_heads))
+    firsts = {"qkv": (0, queries, queries + keys), "gate_up": (0, kernel.model.layers[0].down.shape[1])}
+    return {
+        name: (matrix, first)
+        for layer, kind, names in _list_matrices(kernel)
+        if isinstance(matrix := kernel.matrices[layer][kind], RoundedMatrix)
+        for name, first in zip(names, firsts.get(kind, (0,)), strict=True)
+    }
 
 
 def takes_adapters(kernel: Kernel, handle: SharedMemoryHandle) -> bool:

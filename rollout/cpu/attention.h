@@ -23,7 +23,7 @@ static void attend_to(const float *queries, long count, struct cache cache, cons
         lanes[q] = (vec){0} + LOWEST;
     for (long t = 0; t < tokens; t += TILE) {
         const stored *keys = cache.head + blocks[t / cache.size] * cache.block_stride + t % cache.size;
-        products(count, VECS, queries, cache.width, keys, cache.size, cache.width, scores + t, stride, 0);
+        products(count, VECS, queries, cache.width, keys, cache.size, cache.width, scores + t, stride, SETS);
         for (long q = 0; q < count; q++) {
             float *row = scores + q * stride + t;
             for (long j = tokens - t; j < TILE; j++)
@@ -50,7 +50,7 @@ static void attend_to(const float *queries, long count, struct cache cache, cons
         const stored *values = block + (cache.size + t % cache.size) * cache.width;
         const long held = tokens - t < TILE ? tokens - t : TILE;
         for (long d = 0; d < cache.width; d += TILE)
-            products(count, VECS, scores + t, stride, values + d, cache.width, held, summed + d, cache.width, 1);
+            products(count, VECS, scores + t, stride, values + d, cache.width, held, summed + d, cache.width, ADDS);
     }
     for (long q = 0; q < count; q++)
         total[q] = sum_lanes(lanes[q]);

@@ -16,7 +16,7 @@ SOURCE = Path(__file__).with_name("decoder.c")
 BFLOAT16, PORTABLE = "-DBFLOAT16", "-DPORTABLE"
 """Flags: the kernel for bfloat16, and that kernel without the processor's instructions for it."""
 ROUNDED = ("-DROUNDED", "-pthread")
-"""Flags of the kernel that rounds float32 weights to integers."""
+"""Flags of the kernel that rounds its weights to integers."""
 
 
 class NotCompiled(EngineStartFailed):

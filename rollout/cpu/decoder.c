@@ -1,7 +1,7 @@
 /* The forward pass of a Qwen2, a Llama or a SmolLM3 for the new tokens of a batch, a row each, over vLLM's paged cache.
 
    By default it multiplies vLLM's own weights in float32 (panels.h). Compiled with BFLOAT16, weights, keys, values and
-   the inputs of linear layers are bfloat16. Compiled with ROUNDED, it multiplies a copy of float32 weights as integers
+   the inputs of linear layers are bfloat16. Compiled with ROUNDED, it multiplies a copy of the weights as integers
    (rounded.h). Sums, the residual stream, norms, softmax and logits are always float32. */
 
 #include "attention.h"

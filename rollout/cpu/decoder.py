@@ -11,12 +11,13 @@ vLLM still does everything else: float32 batches that consist mostly of prompts,
 windows or sinks, biases outside the projections of queries, keys and values, and cache layouts other than "vec" (x86
 without AMX).
 
-All this describes vLLM's steps. scheduler.py calls the same kernel without them (`find_passes`), also for prompts.
+All this describes vLLM's steps. scheduler.py calls the same kernel without them (`make_passes`), also for prompts.
 """
 
 import ctypes
 import re
 from collections.abc import Hashable, Mapping, Sequence
+from functools import partial
 from pathlib import Path
 from typing import Any
 from weakref import WeakKeyDictionary
@@ -36,10 +37,10 @@ from vllm.v1.attention.backends.cpu_attn import CPUAttentionBackendImpl
 from rollout.cpu import adapting, smollm3
 from rollout.cpu.kernel import CHUNK, TILE, Kernel, Layer, Matrix, Model, Rows, distinct, project
 from rollout.cpu.loading import load_kernel
+from rollout.cpu.memory import release_pages
 from rollout.cpu.passes import Passes
-from rollout.cpu.rounded import GROUP, RoundedHead
+from rollout.cpu.rounded import GROUP, RoundedHead, take_rows
 from rollout.weights.handle import SharedMemoryHandle
-from rollout.weights.receiver import copy_tensors, load_segment
 from rollout.weights.transport import SHARED_BYTES
 
 SERVED: dict[type, type] = {Qwen2Model: Qwen2DecoderLayer, LlamaModel: LlamaDecoderLayer}
@@ -63,8 +64,7 @@ def keep_weights() -> None:
 
 def install(worker: Any, threads: int = 1, may_round: bool = False) -> str | None:
     """Gives a worker's model the kernel, if the model is supported. Returns a sentence if it is supported and gets
-    slower code all the same. `may_round`: float32 weights may be rounded (rounded.py). An argument of vLLM's
-    `collective_rpc`.
+    slower code all the same. `may_round`: the weights may be rounded (rounded.py). An argument of `collective_rpc`.
     """
     model: Any = getattr(worker.model_runner.model, "model", None)
     if not _serves(model):
@@ -76,43 +76,9 @@ def install(worker: Any, threads: int = 1, may_round: bool = False) -> str | Non
     return note
 
 
-def reload(worker: Any, names: Sequence[str]) -> None:
-    """Tells a worker's kernel, if it has one, that these weights have changed. An argument of `collective_rpc`."""
-    if worker in _DECODERS:
-        _DECODERS[worker].reload(names)
-
-
-def load_in_place(worker: Any, handle: SharedMemoryHandle) -> bool:
-    """Copies whole weights into a worker whose kernel rounds them, and returns False for other workers. vLLM's own
-    layers do not learn of it, so every pass must come from `find_passes`. An argument of `collective_rpc`.
-    """
-    if worker not in _DECODERS or not _DECODERS[worker].rounds_weights:
-        return False
-    load_segment(worker.model_runner.model, handle)
-    return True
-
-
-def takes_adapters(worker: Any, handle: SharedMemoryHandle) -> bool:
-    """Whether a worker's kernel can keep the handle's adapters beside its weights. An argument of `collective_rpc`."""
-    return worker in _DECODERS and _DECODERS[worker].takes_adapters(handle)
-
-
-def adapt(worker: Any, handle: SharedMemoryHandle) -> None:
-    """Gives it these adapters. Only the kernel knows them, so every pass must come from `find_passes`. An argument of
-    `collective_rpc`. Raises WeightUpdateFailed.
-    """
-    _DECODERS[worker].adapt(copy_tensors(handle))
-
-
-def share_weights(worker: Any, folder: Path) -> None:
-    """Says that a worker has just loaded the weights of `folder`. An argument of `collective_rpc`."""
-    if worker in _DECODERS:
-        _DECODERS[worker].share_weights(folder)
-
-
-def find_passes(worker: Any) -> Passes | None:
-    """A worker's kernel for a scheduler of ours, if it has one. An argument of `collective_rpc`."""
-    return _DECODERS[worker].make_passes() if worker in _DECODERS else None
+def find_decoder(worker: Any) -> "Decoder | None":
+    """What `install` has given a worker. An argument of `collective_rpc`, for a worker in the caller's process."""
+    return _DECODERS.get(worker)
 
 
 def _serves(model: Any) -> bool:
@@ -126,7 +92,14 @@ def _can_round(model: Any) -> bool:
     layer = model.layers[0]
     linears = (layer.self_attn.qkv_proj, layer.self_attn.o_proj, layer.mlp.down_proj)
     has_instructions = torch.backends.cpu.get_cpu_capability() in ("AVX2", "AVX512")
-    return has_instructions and all(linear.weight.shape[1] % GROUP == 0 for linear in linears)
+    fits = all(linear.weight.shape[1] % GROUP == 0 for linear in linears)
+    return has_instructions and fits and not _shares_weights(model)
+
+
+def _shares_weights(model: Any) -> bool:
+    """Whether the weights stay in the pages of their files. A rounded copy would take the memory that this saves."""
+    is_narrow = model.norm.weight.dtype == torch.bfloat16
+    return is_narrow and sum(weight.nbytes for weight in model.parameters()) >= SHARED_BYTES
 
 
 def _rotates(layer: Any) -> bool:
@@ -193,41 +166,51 @@ class Decoder:
             self._head.reload()
         self._runner.model.lm_head.cpu_linear = self._project  # an update gives the layer torch's product again
 
+    def load(self, tensors: Mapping[str, torch.Tensor]) -> None:
+        """Gives a kernel that rounds an update. vLLM's matrices do not get it, so only `make_passes` knows it."""
+        rows = adapting.locate_rows(self._kernel)
+        others = [name for name in tensors if name not in rows]
+        self._runner.model.load_weights((name, tensors[name]) for name in others)
+        self.reload([name for name in others if not name.startswith("model.layers.")])
+        for name, (matrix, first) in rows.items():
+            matrix.round_rows(tensors.get(name, matrix.weight[:0]), first)  # without rows, it only reads the bias
+
     def takes_adapters(self, handle: SharedMemoryHandle) -> bool:
-        """In float32 a merge is exact and the model small, so that adapters would only slow its passes."""
+        """A merge into bfloat16 would round small updates away. In float32 it is exact."""
         return self._dtype == torch.bfloat16 and adapting.takes_adapters(self._kernel, handle)
 
     def adapt(self, factors: Mapping[str, torch.Tensor]) -> None:
+        """Only `make_passes` knows these adapters."""
         adapting.set_adapters(self._kernel, factors)
 
     def share_weights(self, folder: Path) -> None:
+        """For a model that has just loaded the weights of `folder`."""
         model = self._runner.model.model
-        if self._dtype == torch.bfloat16 and sum(weight.nbytes for weight in model.parameters()) >= SHARED_BYTES:
+        if _shares_weights(model):
             adapting.share_weights(self._kernel, model.embed_tokens.weight, folder)
             self._head.reload()
 
     def make_passes(self) -> Passes:
+        """For a scheduler of ours. If the kernel rounds, vLLM's matrices are lost until they are loaded again."""
         model, vocabulary = self._runner.model, self._runner.model_config.get_vocab_size()
         processor = model.logits_processor
         has_plain_logits = processor.scale == 1 and processor.soft_cap is None and len(self._head.weight) == vocabulary
 
-        def embed(tokens: torch.Tensor) -> Any:
-            if self._kernel.pool is None:
-                return self._embed(tokens)
-            # torch's threads would go on spinning beside those of the pool.
-            return torch.from_numpy(model.model.embed_tokens.weight.detach().numpy()[tokens.numpy()])
+        for matrix, _ in adapting.locate_rows(self._kernel).values():
+            release_pages(matrix.weight.untyped_storage())
 
         def head(hidden: torch.Tensor, temperatures: Sequence[float]) -> Any:
             if isinstance(self._head, RoundedHead) and has_plain_logits:
                 return self._head.screen(hidden, temperatures)
             return model.compute_logits(hidden.to(self._dtype))
 
+        embed = partial(take_rows, model.model.embed_tokens.weight)
         return Passes(self._library, self._kernel, embed=embed, head=head, vocabulary=vocabulary)
 
     def _project(self, hidden: torch.Tensor, weight: torch.Tensor, bias: torch.Tensor | None) -> torch.Tensor:
         assert weight.data_ptr() == self._head.weight.data_ptr()
         if isinstance(self._head, RoundedHead):
-            logits = self._head.project(hidden)
+            logits = self._head.project(hidden.float())
             return logits if bias is None else logits + bias
         return project(self._library, hidden, self._head, bias, self._threads)
 

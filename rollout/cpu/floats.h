@@ -16,7 +16,7 @@ static __attribute__((noinline)) void panel_products(const float *w, long featur
 #pragma GCC unroll 4
     for (int vecs = 1; vecs <= VECS; vecs++) /* each with code of its own */
         if (vecs == (held + LANES - 1) / LANES)
-            products(features, vecs, w, depth, x, TILE, depth, y, TILE, 1);
+            products(features, vecs, w, depth, x, TILE, depth, y, TILE, ADDS);
 }
 
 /* y += w x, of panels y [features, TILE] that are `y_stride` apart. */

@@ -38,19 +38,7 @@ struct matrix {
 
 typedef int16_t level; /* a quantised activation */
 typedef int32_t wvec __attribute__((vector_size(BYTES), aligned(2), may_alias));
-typedef uint16_t hvec __attribute__((vector_size(BYTES / 2), aligned(2), may_alias));
 typedef int32_t word_of_levels __attribute__((may_alias));
-
-INLINE vec load_bfloat16(const uint16_t *from)
-{
-#if defined(AVX) && defined(__AVX512F__)
-    return (vec)((uvec)_mm512_cvtepu16_epi32(_mm256_loadu_si256((const __m256i *)from)) << 16);
-#elif defined(AVX)
-    return (vec)((uvec)_mm256_cvtepu16_epi32(_mm_loadu_si128((const __m128i *)from)) << 16);
-#else
-    return (vec)(__builtin_convertvector(*(const hvec *)from, uvec) << 16);
-#endif
-}
 
 /* `pairs` are two weights of LANES outputs, and `total` their sums. */
 #ifdef AVX
@@ -249,7 +237,7 @@ INLINE void multiply_rows(const int rows, const struct group *group, long depth,
         }
 #pragma GCC unroll 2
         for (int half = 0; half < 2; half++) {
-            const vec scale = load_bfloat16(group->scales + half * LANES);
+            const vec scale = load_widened(group->scales + half * LANES);
 #pragma GCC unroll 6
             for (int r = 0; r < rows; r++)
                 add_scaled(sums + 2 * r + half, totals[r][half], scale * scales[r]);
@@ -264,13 +252,6 @@ static __attribute__((noinline)) void multiply_block(int rows, const struct grou
 #define CASE(rows) case rows: multiply_rows(rows, tile, depth, inputs, row, sums, ahead, pace); break;
     switch (rows) { CASE(1) CASE(2) CASE(3) CASE(4) CASE(5) CASE(6) }
 #undef CASE
-}
-
-INLINE vec silu(vec x)
-{
-    const ivec negative = x < 0;
-    const vec small = exponential((vec)((uvec)x | 0x80000000u)); /* of -|x| */
-    return x * (vec)(((ivec)small & negative) | ((ivec)((vec){0} + 1) & ~negative)) / (1 + small);
 }
 
 /* GATED: a tile holds LANES outputs of the gate, and then the LANES that these multiply. */

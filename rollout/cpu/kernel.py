@@ -9,6 +9,7 @@ import torch
 
 from rollout.cpu.compiler import SOURCE as SOURCE
 from rollout.cpu.compiler import compile_kernel as compile_kernel
+from rollout.cpu.rounded import Adapter as Adapter
 from rollout.cpu.rounded import RoundedMatrix, ThreadPool, rounds_weights
 
 TILE, CHUNK = 32, 32
@@ -84,15 +85,6 @@ class Layer:
     """[blocks, key heads, S, 2 D]. For each block and head: the keys as [D, S], then the values as [S, D]."""
     rotates: bool = True
     """Whether queries and keys get the rotary embedding."""
-
-
-@dataclass(frozen=True, kw_only=True, slots=True)
-class Adapter:
-    """Adds `left` [F, R] @ `right` [R, in], both float32, to the rows of a matrix from `first` on."""
-
-    left: torch.Tensor
-    right: torch.Tensor
-    first: int = 0
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)

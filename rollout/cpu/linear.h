@@ -34,40 +34,15 @@ struct operand {
 #include "widened.h"
 #endif
 
-/* y [rows, TILE] += a [rows, depth] x [depth, TILE] in float32, where the rows of a are `stride` apart. */
-INLINE void adapter_product(const int rows, const float *a, long stride, long depth, const float *x, float *y)
-{
-    vec sums[BLOCK / 2][VECS];
-    for (int r = 0; r < rows; r++)
-        for (int v = 0; v < VECS; v++)
-            sums[r][v] = load(y + r * TILE + v * LANES);
-    for (long d = 0; d < depth; d++)
-        for (int r = 0; r < rows; r++)
-            for (int v = 0; v < VECS; v++)
-                sums[r][v] += a[r * stride + d] * load(x + d * TILE + v * LANES);
-    for (int r = 0; r < rows; r++)
-        for (int v = 0; v < VECS; v++)
-            store(y + r * TILE + v * LANES, sums[r][v]);
-}
-
-/* The same for any number of rows. */
-static void adapter_products(long rows, const float *a, long stride, long depth, const float *x, float *y)
-{
-    for (; rows >= BLOCK / 2; rows -= BLOCK / 2, a += BLOCK / 2 * stride, y += BLOCK / 2 * TILE)
-        adapter_product(BLOCK / 2, a, stride, depth, x, y);
-    for (; rows; rows--, a += stride, y += TILE)
-        adapter_product(1, a, stride, depth, x, y);
-}
-
 /* y += left (right x), of one panel each. */
 static void add_adapter(const struct adapter *adapter, long depth, const float *x, float *y)
 {
     enum { RANKS = 48 };
     for (long first = 0; first < adapter->rank; first += RANKS) {
         const long ranks = least(RANKS, adapter->rank - first);
-        float inner[RANKS * TILE] = {0};
-        adapter_products(ranks, adapter->right + first * depth, depth, depth, x, inner);
-        adapter_products(adapter->features, adapter->left + first, adapter->rank, ranks, inner, y + adapter->first * TILE);
+        float inner[RANKS * TILE], *to = y + adapter->first * TILE;
+        products(ranks, VECS, adapter->right + first * depth, depth, x, TILE, depth, inner, TILE, SETS | FLOATS);
+        products(adapter->features, VECS, adapter->left + first, adapter->rank, inner, TILE, ranks, to, TILE, ADDS | FLOATS);
     }
 }
 

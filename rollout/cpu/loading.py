@@ -21,11 +21,13 @@ def load_kernel(
     dtype: torch.dtype, compiler: str = "cc", flags: Sequence[str] = (), *, rounded: bool = False
 ) -> tuple[ctypes.CDLL | None, str | None]:
     """The kernel for weights of `dtype`, or None. And a sentence, if the processor could run a faster one.
-    `rounded`: float32 weights are multiplied as integers.
+    `rounded`: the weights are multiplied as integers.
     """
     try:
         if dtype == torch.float32:
             return compile_kernel(compiler, flags=ROUNDED if rounded else flags), None
+        if rounded:
+            return compile_kernel(compiler, flags=(*ROUNDED, BFLOAT16)), None
         return _load_bfloat16(compiler, (BFLOAT16, *flags))
     except EngineStartFailed as error:
         return None, f"{_OTHERWISE}: {error}"

@@ -20,28 +20,6 @@ static void rms_norm(const float *x, const stored *w, long features, float epsil
     }
 }
 
-/* Turns each of `heads` heads of a panel [heads * width, TILE] by its columns' angles [width, TILE]. */
-static void rope(float *x, long heads, long width, const float *angles)
-{
-    const long half = width / 2 * TILE;
-    for (; heads; heads--, x += 2 * half)
-        for (long i = 0; i < half; i += LANES) {
-            const vec a = load(x + i), b = load(x + half + i), cosine = load(angles + i), sine = load(angles + half + i);
-            store(x + i, a * cosine - b * sine);
-            store(x + half + i, b * cosine + a * sine);
-        }
-}
-
-/* gate = gate / (1 + e^-gate) * up, `count` of each. */
-static void silu_and_mul(float *gate, const float *up, long count)
-{
-    for (long i = 0; i < count; i += LANES) {
-        const vec x = load(gate + i), e = exponential(-maximum(x, -x));
-        const vec above = (vec)(((ivec)x & (x >= 0)) | ((ivec)(x * e) & (x < 0)));
-        store(gate + i, above / (1.0f + e) * load(up + i));
-    }
-}
-
 /* What a pass keeps for all panels, and for the GROUP that is being computed. */
 struct buffers {
     float *stream, *qkv, *angles; /* all: [hidden, TILE], [projected, TILE], [width, TILE] */
@@ -68,7 +46,8 @@ static void project_heads(const struct model *m, const struct layer *layer, cons
                 qkv[(p * projected + f) * TILE + r] = widen(layer->qkv_bias[f]);
     linear(layer->qkv, projected, m->hidden, norm_rows(m, layer->input_norm, b, first, rows), qkv, m->threads);
     for (long p = 0; layer->rotates && p * TILE < rows; p++)
-        rope(qkv + p * projected * TILE, m->heads.queries + m->heads.keys, width, b->angles + (first + p) * width * TILE);
+        for (long head = 0; head < m->heads.queries + m->heads.keys; head++)
+            rotate_pairs(qkv + (p * projected + head * width) * TILE, width / 2 * TILE, b->angles + (first + p) * width * TILE);
 }
 
 /* Adds to their stream what they have attended to, and then the MLP. */
@@ -85,8 +64,10 @@ static void finish_layer(const struct model *m, const struct layer *layer, const
     linear(layer->gate_up, 2 * intermediate, hidden, norm_rows(m, layer->post_norm, b, first, rows), b->gate, m->threads);
 #pragma omp parallel for num_threads(m->threads) collapse(2)
     for (long p = 0; p < panels; p++)
-        for (long f = 0; f < intermediate; f++)
-            silu_and_mul(b->gate + p * both + f * TILE, b->gate + p * both + (intermediate + f) * TILE, TILE);
+        for (long i = 0; i < intermediate * TILE; i += LANES) {
+            float *gate = b->gate + p * both + i;
+            store(gate, silu(load(gate)) * load(gate + intermediate * TILE));
+        }
     linear(layer->down, hidden, intermediate, (struct operand){b->gate, both, rows, b->spare}, stream, m->threads);
 }
 

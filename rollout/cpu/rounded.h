@@ -12,34 +12,35 @@ const long tile_outputs = COLUMNS, group_bytes = sizeof(struct group);
 
 struct rounding {
     const struct matrix *matrix;
-    const float *weights, *bias;
-    long outputs, gated;
+    const void *weights;
+    long bytes, first, count, gates;
 };
 
 static void round_tile(const void *step, long tile, int thread)
 {
     const struct rounding *r = step;
-    for (long output = tile * COLUMNS; output < least((tile + 1) * COLUMNS, r->outputs); output++) {
-        const long half = output % COLUMNS / LANES;
-        const long row = r->gated ? half * r->outputs / 2 + tile * LANES + output % LANES : output;
-        const int finite = quantise_output(r->matrix, output, r->weights + row * r->matrix->depth * GROUP);
-        r->matrix->bias[output] = !finite ? NAN : r->bias ? r->bias[row] : 0;
+    const long depth = r->matrix->depth;
+    float spare[depth * GROUP];
+    for (long column = 0, output = tile * COLUMNS; column < COLUMNS; column++, output++) {
+        const long row = (r->gates ? column / LANES * r->gates + tile * LANES + column % LANES : output) - r->first;
+        if (row >= 0 && row < r->count)
+            if (!quantise_output(r->matrix, output, read_floats(r->weights, r->bytes, row, depth * GROUP, spare)))
+                r->matrix->groups[tile * depth].scales[column] = 0x7fc0; /* no number, and so is this output */
     }
 }
 
-/* Fills a matrix from weights [outputs, inputs] and their bias, which may be NULL. With `gated`, the first half of the
-   outputs is the gate of the second. An output with a weight that is not finite will be no number. */
-void round_matrix(struct pool *pool, const struct matrix *matrix, const float *weights, const float *bias, long outputs,
-                  long gated)
+/* Fills `count` outputs from `first` on from weights [count, inputs]. The first `gates` outputs gate the others. */
+void round_matrix(struct pool *pool, const struct matrix *matrix, const void *weights, long bytes, long first, long count,
+                  long gates)
 {
-    run_tasks(pool, round_tile, &(struct rounding){matrix, weights, bias, outputs, gated}, matrix->tiles);
+    run_tasks(pool, round_tile, &(struct rounding){matrix, weights, bytes, first, count, gates}, matrix->tiles);
 }
 
 /* The rows that a matrix multiplies. With `norm`, their RMS norm with these weights takes their place. */
 struct operand {
     const float *values;
     long stride;
-    const float *norm;
+    const stored *norm;
     float epsilon;
 };
 
@@ -51,11 +52,11 @@ struct preparation {
 static void prepare_row(const void *step, long row, int thread)
 {
     const struct preparation *p = step;
-    const long depth = p->product->matrix->depth;
+    const long depth = p->product->matrix->depth, width = depth * GROUP;
     const float *values = p->from.values + row * p->from.stride;
-    float normed[depth * GROUP];
+    float normed[width], spare[width];
     if (p->from.norm)
-        normalise(values, p->from.norm, depth * GROUP, p->from.epsilon, normed);
+        normalise(values, read_floats(p->from.norm, sizeof(stored), 0, width, spare), width, p->from.epsilon, normed);
     quantise_row(&p->product->inputs, row, p->from.norm ? normed : values, depth);
 }
 
@@ -92,15 +93,10 @@ static void rotate_row(const void *step, long row, int thread)
 {
     const struct pass *p = step;
     const struct heads heads = p->model->heads;
-    const long half = heads.width / 2;
     const float *angles = p->model->angles + p->step->positions[row] * heads.width;
     float *x = p->qkv + row * count_projected(p->model);
-    for (long head = 0; head < heads.queries + heads.keys; head++, x += heads.width)
-        for (long i = 0; i < half; i += LANES) {
-            const vec a = load(x + i), b = load(x + half + i), cosine = load(angles + i), sine = load(angles + half + i);
-            store(x + i, a * cosine - b * sine);
-            store(x + half + i, b * cosine + a * sine);
-        }
+    for (long head = 0; head < heads.queries + heads.keys; head++)
+        rotate_pairs(x + head * heads.width, heads.width / 2, angles);
 }
 
 static void write_slot(const void *step, long write, int thread)
@@ -110,7 +106,7 @@ static void write_slot(const void *step, long write, int thread)
     const float *keys = p->qkv + p->step->sources[write] * count_projected(m) + m->heads.queries * m->heads.width;
     /* A key's features lie in as many lines, which stores alone would fetch one after the other. */
     const long slot = p->step->slots[write], size = m->size, width = m->heads.width;
-    const float *block = p->layer->cache + slot / size * m->block_stride;
+    const stored *block = p->layer->cache + slot / size * m->block_stride;
     for (long head = 0; head < m->heads.keys; head++)
         for (long f = 0; f < width; f++)
             __builtin_prefetch(block + (2 * head * width + f) * size + slot % size, 0, 2);
@@ -168,8 +164,10 @@ int decode(const struct model *m, const struct step *s)
         p.gated = p.qkv + projected, p.scratch = p.gated + gated;
         for (; p.layer < m->layers + m->count; p.layer++)
             run_layer(&p);
+        float spare[m->hidden];
+        const float *norm = read_floats(m->norm, sizeof(stored), 0, m->hidden, spare);
         for (float *row = s->hidden; row < s->hidden + s->count * m->hidden; row += m->hidden)
-            normalise(row, m->norm, m->hidden, m->epsilon, row);
+            normalise(row, norm, m->hidden, m->epsilon, row);
     }
     free(p.inputs.levels);
     free(p.qkv);

@@ -1,10 +1,12 @@
-"""Copies of float32 weights as integers of 13 bits, for the kernel that multiplies these (rounded.h)."""
+"""Copies of weights as integers of 13 bits, for the kernel that multiplies these (rounded.h)."""
 
 import ctypes
 import weakref
 from collections.abc import Sequence
 from ctypes import c_long, c_void_p
+from dataclasses import dataclass
 
+import numpy as np
 import torch
 
 from rollout.cpu.screen import Screen, Screening, can_screen
@@ -17,6 +19,23 @@ REACH = 9.0
 
 class _Matrix(ctypes.Structure):
     _fields_ = [("groups", c_void_p), ("bias", c_void_p), ("tiles", c_long), ("depth", c_long)]
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class Adapter:
+    """Adds `left` [F, R] @ `right` [R, in], both float32, to the rows of a matrix from `first` on."""
+
+    left: torch.Tensor
+    right: torch.Tensor
+    first: int = 0
+
+
+def take_rows(weight: torch.Tensor, rows: torch.Tensor) -> torch.Tensor:
+    """These rows in float32. It uses numpy, because torch's threads would go on spinning beside those of a pool."""
+    if weight.dtype == torch.float32:
+        return torch.from_numpy(weight.detach().numpy()[rows.numpy()])
+    upper_halves = weight.detach().view(torch.uint16).numpy()[rows.numpy()]
+    return torch.from_numpy((upper_halves.astype(np.uint32) << 16).view(np.float32))
 
 
 def rounds_weights(library: ctypes.CDLL) -> bool:
@@ -43,34 +62,43 @@ class RoundedMatrix:
     def __init__(
         self, pool: ThreadPool, weight: torch.Tensor, *, bias: torch.Tensor | None = None, gated: bool = False
     ) -> None:
-        assert weight.is_contiguous()
-        assert weight.dtype == torch.float32
+        assert bias is None or not gated
         assert weight.shape[1] % GROUP == 0
         self.weight = weight
         self._pool = pool
         self._bias = bias
-        self._gated = gated
+        self._gates = len(weight) // 2 if gated else 0
+        self._adapters: Sequence[Adapter] = ()
         tile_outputs = c_long.in_dll(pool.library, "tile_outputs").value
         group_bytes = c_long.in_dll(pool.library, "group_bytes").value
         tiles, depth = -(-len(weight) // tile_outputs), weight.shape[1] // GROUP
         self._groups = torch.zeros(tiles * depth * group_bytes, dtype=torch.uint8)
-        self._padded_bias = weight.new_zeros(tiles * tile_outputs)
+        self._padded_bias = torch.zeros(tiles * tile_outputs, dtype=torch.float32)
         self.place = _Matrix(self._groups.data_ptr(), self._padded_bias.data_ptr(), tiles, depth)
         self.reload()
 
-    def adapt(self, adapters: Sequence[object]) -> None:
-        assert not adapters, "adapters are merged into float32 weights"
+    def adapt(self, adapters: Sequence[Adapter]) -> None:
+        """Replaces the adapters. They are added to the weights in float32, and the sum is rounded."""
+        if adapters or self._adapters:
+            self._adapters = adapters
+            self.reload()
 
     def reload(self) -> None:
-        """Must be called after the weights or the bias have changed."""
-        self._pool.library.round_matrix(
-            self._pool.address,
-            ctypes.byref(self.place),
-            c_void_p(self.weight.data_ptr()),
-            None if self._bias is None else c_void_p(self._bias.data_ptr()),
-            c_long(len(self.weight)),
-            c_long(self._gated),
-        )
+        """Must be called after the weights have changed."""
+        weight = self.weight.detach().to(torch.float32, copy=True) if self._adapters else self.weight
+        for adapter in self._adapters:
+            weight[adapter.first : adapter.first + len(adapter.left)].addmm_(adapter.left, adapter.right)
+        self.round_rows(weight, 0)
+
+    def round_rows(self, rows: torch.Tensor, first: int) -> None:
+        """Replaces the outputs from `first` on by `rows` [N, in], and reads the bias. `weight` stays as it is."""
+        if rows.shape[1:] != self.weight.shape[1:] or not 0 <= first <= len(self.weight) - len(rows):
+            raise ValueError(f"weights {tuple(rows.shape)} do not fit into a matrix {tuple(self.weight.shape)}")
+        rows = (rows.float() if rows.dtype == torch.float16 else rows).contiguous()
+        sizes = map(c_long, (rows.element_size(), first, len(rows), self._gates))
+        self._pool.library.round_matrix(self._pool.address, ctypes.byref(self.place), c_void_p(rows.data_ptr()), *sizes)
+        if self._bias is not None:
+            self._padded_bias[: len(self._bias)] = self._bias.detach()
 
     def project(self, hidden: torch.Tensor) -> torch.Tensor:
         """Multiplies `hidden` [N, in] float32, and returns [N, out]. Raises MemoryError."""

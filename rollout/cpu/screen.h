@@ -19,11 +19,11 @@ typedef uint16_t wrapping __attribute__((vector_size(BYTES)));
 typedef int32_t four_bytes __attribute__((may_alias));
 
 struct screen {
-    const float *weights; /* [tokens, width] */
-    const float *mean;    /* [width]: of the weights' rows. It would only take up their bits */
-    uint8_t *bytes;       /* [tiles, width / 4, SCREEN_TOKENS, 4] */
-    float *scales;        /* [tokens] */
-    long tokens, width;
+    const void *weights; /* [tokens, width] */
+    float *mean;         /* [width]: of the weights' rows. It would only take up their bits */
+    uint8_t *bytes;      /* [tiles, width / 4, SCREEN_TOKENS, 4] */
+    float *scales;       /* [tokens] */
+    long tokens, width, weight_bytes;
     float largest_scale;
 };
 
@@ -75,15 +75,21 @@ INLINE float choose_scale(const float *values, int most)
     return fmaxf(fmaxf(by_norm, find_top_lane(largest) / most), 1e-15f);
 }
 
-/* Fills `bytes` and the scales from the weights and their mean. */
+/* Fills the rest from the weights. `mean` and `largest_scale` are zero before. */
 void fill_screen(struct screen *s)
 {
-    s->largest_scale = 0;
+    float centred[s->width];
     for (long token = 0; token < s->tokens; token++) {
-        float centred[s->width], scale = 0;
+        const float *weights = read_floats(s->weights, s->weight_bytes, token, s->width, centred);
+        for (long i = 0; i < s->width; i++)
+            s->mean[i] += weights[i] * (1.0f / s->tokens);
+    }
+    for (long token = 0; token < s->tokens; token++) {
+        const float *weights = read_floats(s->weights, s->weight_bytes, token, s->width, centred);
+        float scale = 0;
         uint8_t rounded[s->width];
         for (long i = 0; i < s->width; i++)
-            centred[i] = s->weights[token * s->width + i] - s->mean[i];
+            centred[i] = weights[i] - s->mean[i];
         for (long i = 0; i < s->width; i += SCREEN_INPUTS)
             scale = fmaxf(scale, choose_scale(centred + i, OFFSET - 1));
         for (long i = 0; i < s->width; i++)
@@ -188,13 +194,15 @@ INLINE float find_best_logit(const float *logits, long tokens)
 INLINE void refine_logit(const struct screening *s, long row, long token)
 {
     const long width = s->screen->width;
-    s->logits[row * s->stride + token] = dot(s->hidden + row * width, s->screen->weights + token * width, width);
+    float spare[width];
+    const float *weights = read_floats(s->screen->weights, s->screen->weight_bytes, token, width, spare);
+    s->logits[row * s->stride + token] = dot(s->hidden + row * width, weights, width);
 }
 
 /* Makes the likely logits of a row exact, or marks it as flat if there are more than `most`. */
 static void refine_likely(const struct screening *s, long row, long most)
 {
-    const long tokens = s->screen->tokens, width = s->screen->width;
+    const long tokens = s->screen->tokens, row_bytes = s->screen->width * s->screen->weight_bytes;
     const float *logits = s->logits + row * s->stride;
     const float floor = find_best_logit(logits, tokens) - s->reaches[row] - DEVIATIONS * s->errors[row];
     long likely = 0;
@@ -207,8 +215,8 @@ static void refine_likely(const struct screening *s, long row, long most)
     for (long first = 0; first < tokens; first += LANES)
         for (unsigned marks = mark_above(load(logits + first), floor); marks; marks &= marks - 1) {
             const long token = first + __builtin_ctz(marks);
-            for (long i = 0; i < width; i += LINE)
-                __builtin_prefetch(s->screen->weights + token * width + i, 0, 2);
+            for (long i = 0; i < row_bytes; i += 64)
+                __builtin_prefetch((const char *)s->screen->weights + token * row_bytes + i, 0, 2);
             if (waiting >= 0)
                 refine_logit(s, row, waiting);
             waiting = token;

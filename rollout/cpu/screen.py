@@ -16,8 +16,7 @@ _LINE = 16
 class _Screen(ctypes.Structure):
     _fields_ = [
         *((name, c_void_p) for name in ("weights", "mean", "bytes", "scales")),
-        ("tokens", c_long),
-        ("width", c_long),
+        *((name, c_long) for name in ("tokens", "width", "weight_bytes")),
         ("largest_scale", c_float),
     ]
 
@@ -33,9 +32,8 @@ class _Screening(ctypes.Structure):
 
 def can_screen(weight: torch.Tensor) -> bool:
     """Whether a `Screen` takes this output layer [V, H]."""
-    if not weight.is_cpu or weight.dtype != torch.float32 or weight.ndim != 2 or not weight.is_contiguous():
-        return False
-    return len(weight) % _TOKENS == 0 and weight.shape[1] % _INPUTS == 0
+    is_matrix = weight.ndim == 2 and weight.dtype in (torch.float32, torch.bfloat16) and weight.is_contiguous()
+    return weight.is_cpu and is_matrix and len(weight) % _TOKENS == 0 and weight.shape[1] % _INPUTS == 0
 
 
 class Screen:
@@ -44,9 +42,9 @@ class Screen:
     def __init__(self, library: ctypes.CDLL, weight: torch.Tensor) -> None:
         assert can_screen(weight)
         self.weight = weight.detach()
-        mean = torch.from_numpy(self.weight.numpy().mean(axis=0))  # torch's would depend on its threads
+        mean = torch.zeros(weight.shape[1], dtype=torch.float32)
         self._tensors = (self.weight, mean, torch.empty_like(weight, dtype=torch.uint8), mean.new_empty(len(weight)))
-        self.place = _Screen(*(tensor.data_ptr() for tensor in self._tensors), *weight.shape)
+        self.place = _Screen(*(tensor.data_ptr() for tensor in self._tensors), *weight.shape, weight.element_size())
         library.fill_screen(ctypes.byref(self.place))
 
 

@@ -43,6 +43,14 @@ INLINE vec load_widened(const uint16_t *from)
 #endif
 }
 
+/* A row of a matrix in float32. Its elements have 4 `bytes`, or 2 as bfloat16: then they are widened into `spare`. */
+INLINE const float *read_floats(const void *matrix, long bytes, long row, long width, float *spare)
+{
+    for (long i = 0; bytes == 2 && i < width; i += LANES)
+        store(spare + i, load_widened((const uint16_t *)matrix + row * width + i));
+    return bytes == 2 ? spare : (const float *)matrix + row * width;
+}
+
 /* Keeps GCC from loading a vector again for each product that reads it. */
 #ifdef __AVX2__
 #define IN_REGISTER(vector) __asm__("" : "+v"(vector))
@@ -148,56 +156,76 @@ INLINE vec exponential(vec x)
     return p * (vec)((n + 127) << 23);
 }
 
-/* Adds to `sums` the products of one column of a with one row of b. */
-INLINE void add_products(const int rows, const int vecs, const float *a, long a_stride, const stored *b,
-                         vec sums[BLOCK][VECS])
+INLINE vec silu(vec x)
+{
+    const ivec negative = x < 0;
+    const vec small = exponential((vec)((uvec)x | 0x80000000u)); /* of -|x| */
+    return x * (vec)(((ivec)small & negative) | ((ivec)((vec){0} + 1) & ~negative)) / (1 + small);
+}
+
+/* Rotates `count` pairs by their angles. The second halves of x, and the sines, follow the first `count` floats. */
+INLINE void rotate_pairs(float *x, long count, const float *angles)
+{
+    for (long i = 0; i < count; i += LANES) {
+        const vec a = load(x + i), b = load(x + count + i), cosine = load(angles + i), sine = load(angles + count + i);
+        store(x + i, a * cosine - b * sine);
+        store(x + count + i, b * cosine + a * sine);
+    }
+}
+
+/* How a product treats b and c. Without FLOATS, the elements of b are `stored`. */
+enum { SETS = 0, ADDS = 1, FLOATS = 2 };
+
+/* Adds to `sums` the products of one column of a with the row of b that begins with its element `at`. */
+INLINE void add_products(const int rows, const int vecs, const float *a, long a_stride, const void *b, long at,
+                         vec sums[BLOCK][VECS], const int form)
 {
     vec row[VECS];
-    for (int v = 0; v < vecs; v++)
-        row[v] = load_stored(b + v * LANES);
+    for (int v = 0; v < vecs; v++, at += LANES)
+        row[v] = form & FLOATS ? load((const float *)b + at) : load_stored((const stored *)b + at);
     for (int r = 0; r < rows; r++)
         for (int v = 0; v < vecs; v++)
             sums[r][v] += a[r * a_stride] * row[v];
 }
 
-/* c [rows, vecs * LANES] = a [rows, depth] b [depth, vecs * LANES], or that added to c. */
-INLINE void product(const int rows, const int vecs, const float *a, long a_stride, const stored *b, long b_stride,
-                    long depth, float *c, long c_stride, const int add)
+/* c [rows, vecs * LANES] = a [rows, depth] b [depth, vecs * LANES], or that added to c, from the column `first` on. */
+INLINE void product(const int rows, const int vecs, long first, const float *a, long a_stride, const void *b,
+                    long b_stride, long depth, float *c, long c_stride, const int form)
 {
     vec sums[BLOCK][VECS];
     for (int r = 0; r < rows; r++)
         for (int v = 0; v < vecs; v++)
-            sums[r][v] = add ? load(c + r * c_stride + v * LANES) : (vec){0};
+            sums[r][v] = form & ADDS ? load(c + first + r * c_stride + v * LANES) : (vec){0};
     long d = 0;
     for (; rows == BLOCK && d + 8 <= depth; d += 8) {
         for (int line = 0; line < 8 * rows; line += LINE) /* the next rows, where they follow each other */
             __builtin_prefetch(a + rows * a_stride + d * rows + line, 0, 2);
 #pragma GCC unroll 8
         for (int i = 0; i < 8; i++)
-            add_products(rows, vecs, a + d + i, a_stride, b + (d + i) * b_stride, sums);
+            add_products(rows, vecs, a + d + i, a_stride, b, first + (d + i) * b_stride, sums, form);
     }
     for (; d < depth; d++)
-        add_products(rows, vecs, a + d, a_stride, b + d * b_stride, sums);
+        add_products(rows, vecs, a + d, a_stride, b, first + d * b_stride, sums, form);
     for (int r = 0; r < rows; r++)
         for (int v = 0; v < vecs; v++)
-            store(c + r * c_stride + v * LANES, sums[r][v]);
+            store(c + first + r * c_stride + v * LANES, sums[r][v]);
 }
 
 /* The same for any number of rows. */
-INLINE void products(long rows, const int vecs, const float *a, long a_stride, const stored *b, long b_stride, long depth,
-                     float *c, long c_stride, const int add)
+INLINE void products(long rows, const int vecs, const float *a, long a_stride, const void *b, long b_stride, long depth,
+                     float *c, long c_stride, const int form)
 {
     for (; rows >= BLOCK; rows -= BLOCK, a += BLOCK * a_stride, c += BLOCK * c_stride) {
         int v = 0;
         for (; v + WIDE <= vecs; v += WIDE)
-            product(BLOCK, WIDE, a, a_stride, b + v * LANES, b_stride, depth, c + v * LANES, c_stride, add);
+            product(BLOCK, WIDE, v * LANES, a, a_stride, b, b_stride, depth, c, c_stride, form);
         if (v < vecs)
-            product(BLOCK, 1, a, a_stride, b + v * LANES, b_stride, depth, c + v * LANES, c_stride, add);
+            product(BLOCK, 1, v * LANES, a, a_stride, b, b_stride, depth, c, c_stride, form);
     }
     for (; rows >= 3; rows -= 3, a += 3 * a_stride, c += 3 * c_stride)
-        product(3, vecs, a, a_stride, b, b_stride, depth, c, c_stride, add);
+        product(3, vecs, 0, a, a_stride, b, b_stride, depth, c, c_stride, form);
     for (; rows >= 2; rows -= 2, a += 2 * a_stride, c += 2 * c_stride)
-        product(2, vecs, a, a_stride, b, b_stride, depth, c, c_stride, add);
+        product(2, vecs, 0, a, a_stride, b, b_stride, depth, c, c_stride, form);
     if (rows)
-        product(1, vecs, a, a_stride, b, b_stride, depth, c, c_stride, add);
+        product(1, vecs, 0, a, a_stride, b, b_stride, depth, c, c_stride, form);
 }

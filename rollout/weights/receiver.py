@@ -6,7 +6,8 @@ the start, because vLLM has repacked the weights of linear layers (rollout/cpu/d
 not atomic: when it fails, the engine must be replaced, which the pool does.
 """
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
 from dataclasses import dataclass, fields
 from typing import Any
 
@@ -71,11 +72,18 @@ class SharedMemoryWeightTransferEngine(WeightTransferEngine[SharedMemoryInitInfo
                 module.quant_method.process_weights_after_loading(module)
 
 
+@contextmanager
+def view_tensors(handle: SharedMemoryHandle) -> Iterator[dict[str, torch.Tensor]]:
+    """The tensors of a segment, for use within the block. Raises WeightUpdateFailed, also if they changed meanwhile."""
+    reader = SegmentReader(handle)
+    yield {spec.name: _view(reader, spec) for spec in handle.tensors}
+    reader.check()
+
+
 def load_segment(model: Any, handle: SharedMemoryHandle) -> None:
     """Gives vLLM's model every tensor of a segment. Raises WeightUpdateFailed."""
-    reader = SegmentReader(handle)
-    model.load_weights((spec.name, _view(reader, spec)) for spec in handle.tensors)
-    reader.check()
+    with view_tensors(handle) as tensors:
+        model.load_weights(tensors.items())
 
 
 def load_adapters(worker: Any, handle: SharedMemoryHandle) -> None:
@@ -85,21 +93,16 @@ def load_adapters(worker: Any, handle: SharedMemoryHandle) -> None:
     WeightUpdateFailed.
     """
     assert handle.base is not None
-    reader = SegmentReader(handle)
-    arrived = {spec.name: _view(reader, spec) for spec in handle.tensors}
-    with part("set_current_vllm_config")(worker.vllm_config):
+    with view_tensors(handle) as arrived, part("set_current_vllm_config")(worker.vllm_config):
         worker.get_model().load_weights(merge_adapters(handle.base, arrived, worker.device))
-    if worker.device.type == "cuda":
-        torch.cuda.synchronize()  # as vLLM's own update does, so that the next step has the new weights
-    reader.check()
+        if worker.device.type == "cuda":
+            torch.cuda.synchronize()  # as vLLM's own update does, so that the next step has the new weights
 
 
 def copy_tensors(handle: SharedMemoryHandle) -> dict[str, torch.Tensor]:
     """The tensors of a segment in this process's own memory. Raises WeightUpdateFailed."""
-    reader = SegmentReader(handle)
-    tensors = {spec.name: _view(reader, spec).clone() for spec in handle.tensors}
-    reader.check()
-    return tensors
+    with view_tensors(handle) as tensors:
+        return {name: tensor.clone() for name, tensor in tensors.items()}
 
 
 def _view(reader: SegmentReader, spec: TensorSpec) -> torch.Tensor:

@@ -1,4 +1,4 @@
-"""The pass of the KL term's reference policy in float32 on a CPU, without the work that is known already.
+"""The pass of the KL term's reference policy on a CPU, without the work that is known already.
 
 The reference never changes, so it keeps the keys and values of the prompts that it has read: a schema goes through its
 matrices once, and not in every step. The frozen first layers are the same in the trained policy, which takes their
@@ -9,7 +9,14 @@ import torch
 from torch import nn
 
 from trainer.learner.blocks import add_cached_attention, add_mlp, runs_blocks
-from trainer.learner.layers import ENTRY_BYTES, LayerOutput, count_frozen_layers, has_fixed_angles, runs_layers
+from trainer.learner.layers import (
+    ENTRY_BYTES,
+    LayerOutput,
+    count_frozen_layers,
+    has_fixed_angles,
+    normalise_last,
+    runs_layers,
+)
 from trainer.learner.packing import PackedBatch, find_parents
 from trainer.learner.policy import Policy
 
@@ -20,7 +27,7 @@ def can_cache(reference: Policy) -> bool:
     if not runs_layers(model) or not has_fixed_angles(model):
         return False
     base = model.base_model
-    return all(runs_blocks(layer, base.embed_tokens.weight) for layer in base.layers)
+    return all(runs_blocks(layer, base.norm.weight) for layer in base.layers)
 
 
 def count_shared_layers(reference: Policy, trained: Policy) -> int:
@@ -88,7 +95,7 @@ class CachedReference:
 
         self._rows |= added
         self.computed += len(places)
-        logp, _ = self._reference.score_targets(self._base.norm(hidden), batch)
+        logp, _ = self._reference.score_targets(normalise_last(self._base, hidden), batch)
         return logp, shared
 
     def _assign_rows(self, batch: PackedBatch) -> tuple[torch.Tensor, dict[tuple[int, int], int]]:

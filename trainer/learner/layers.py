@@ -134,7 +134,13 @@ def predict_hidden(model: PreTrainedModel, batch: PackedBatch, lower: LayerOutpu
         attended, _ = last.self_attn(last.input_layernorm(hidden[None]), angles, None, prefix_layout=batch.layout)
         hidden = (hidden + attended.squeeze(0)).index_select(0, batch.predict)
         hidden = hidden + last.mlp(last.post_attention_layernorm(hidden))
-    normed: torch.Tensor = base.norm(hidden)
+    return normalise_last(base, hidden)
+
+
+def normalise_last(base: nn.Module, hidden: torch.Tensor) -> torch.Tensor:
+    """The model's last norm, without the rounding of autocast. A screened output layer takes it in float32."""
+    with torch.autocast("cpu", enabled=False):
+        normed: torch.Tensor = base.norm(hidden)
     return normed
 
 

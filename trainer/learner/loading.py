@@ -7,6 +7,7 @@ import torch
 from trainer.learner.frozen import freeze
 from trainer.learner.fused import fuse
 from trainer.learner.policy import Policy, add_adapters, load_model
+from trainer.learner.products import has_pairs
 from trainer.learner.reference import WithoutAdapters
 from trainer.learner.spec import LearnerSpec
 from trainer.learner.storage import keep_base_narrow, narrow_frozen
@@ -47,13 +48,18 @@ def load_reference(spec: LearnerSpec) -> Policy:
     return _load(spec, spec.reference or spec.policy, narrow=False).eval().requires_grad_(False)
 
 
+def screens(spec: LearnerSpec) -> bool:
+    """Whether the screen is faster than the full output layer in the learner's format."""
+    return not spec.autocast or (spec.device == "cpu" and has_pairs())
+
+
 def screen_output_layers(spec: LearnerSpec, policy: Policy, reference: Policy | WithoutAdapters | None) -> None:
     """Speeds up a frozen output layer. The reference follows the policy, so that equal weights give a KL of 0."""
     if Objective(spec.algo).needs_entropy_gradient:
         return
     is_whole = spec.learner.zero_stage < 3
     is_frozen = not policy.language_model.get_output_embeddings().weight.requires_grad
-    if spec.fused and not spec.autocast and is_whole and is_frozen:
+    if spec.fused and screens(spec) and is_whole and is_frozen:
         policy.screen_logits()
         if isinstance(reference, Policy):
             reference.screen_logits()

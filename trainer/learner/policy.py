@@ -75,7 +75,7 @@ class Policy(nn.Module):
 
     def screen_logits(self) -> None:
         """Speeds up a frozen output layer where screened.py serves it. The entropy then has no gradient. Call it when
-        the weights are in their final place, and not for passes under autocast.
+        the weights are in their final place.
         """
         if self._logits == PRODUCTS and self._truncation == WHOLE:
             self._screen = build_screen(self.language_model.get_output_embeddings().weight)

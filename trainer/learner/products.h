@@ -1,4 +1,5 @@
-/* Products in float32, whose right factor may be stored in bfloat16 (products.py).
+/* Products with sums in float32, whose right factor may be stored in bfloat16 (products.py). Their terms are float32, or
+   `paired`: then both factors are rounded to bfloat16, and two neighbours along the depth are one word (pairs.h).
 
    A task is some rows and SPAN columns of the result. It copies its block of the right factor into panels, which stay in
    the second cache while the rows of the left factor pass by. Meanwhile the next block arrives from memory. One thread
@@ -16,7 +17,7 @@ enum {
     ALWAYS_GATHERS = TILE_ROWS > 8,
     PANELS = 3,
     SPAN = PANELS * STEP,
-    DEPTH = 576,     /* most rows of a block */
+    DEPTH = 576,     /* most rows of a block, in words */
     MOST_ROWS = 768, /* of a task, so that they stay in the last cache */
     OWN_ROWS = 144,  /* with so many, a thread gains more by keeping to its rows than it loses by packing all blocks */
 };
@@ -27,7 +28,7 @@ struct factors {
     const float *a, *plus;
     const char *b;
     float *c;
-    long rows, depth, columns, a_stride, b_stride, b_bytes, turned;
+    long rows, depth, columns, a_stride, b_stride, b_bytes, turned, paired;
 };
 
 /* What is still to be fetched of a block, in bytes: `left` of this row, and then whole rows. */
@@ -39,6 +40,9 @@ struct ahead {
 INLINE long smaller(long a, long b) { return a < b ? a : b; }
 INLINE long larger(long a, long b) { return a > b ? a : b; }
 INLINE long divide_up(long a, long b) { return (a + b - 1) / b; }
+
+/* Along the depth of a panel, and of a gathered row. */
+INLINE long count_words(const struct factors *f) { return f->paired ? divide_up(f->depth, 2) : f->depth; }
 
 /* Transposes 8 rows of 8 floats. */
 INLINE void turn_square(const float *from, long from_stride, float *to, long to_stride)
@@ -84,6 +88,8 @@ INLINE void turn_narrow_square(const uint16_t *from, long from_stride, float *to
     }
 }
 
+#include "pairs.h"
+
 /* `pack_block` for bfloat16. */
 static void pack_narrow_block(const struct factors *f, const uint16_t *block, long width, float *panels)
 {
@@ -99,9 +105,11 @@ static void pack_narrow_block(const struct factors *f, const uint16_t *block, lo
                     store(panels + i * depth + d * STEP + v, load_widened(block + d * stride + i + v));
 }
 
-/* panels [width / STEP, depth, STEP] = the columns [column, column + width) of the right factor. */
+/* panels [width / STEP, words, STEP] = the columns [column, column + width) of the right factor. */
 static void pack_block(const struct factors *f, long column, long width, float *panels)
 {
+    if (f->paired)
+        return pack_pairs(f, find_block(f, column), width, panels);
     if (f->b_bytes == 2)
         return pack_narrow_block(f, (const uint16_t *)find_block(f, column), width, panels);
     const float *block = (const float *)find_block(f, column);
@@ -118,7 +126,8 @@ static void pack_block(const struct factors *f, long column, long width, float *
 }
 
 /* Adds to `sums` the products of one column of a with one row of a panel. */
-INLINE void add_tile_products(const float *a, long a_stride, const float *panel, vec sums[TILE_ROWS][WIDE])
+INLINE void add_tile_products(const int paired, const float *a, long a_stride, const float *panel,
+                              vec sums[TILE_ROWS][WIDE])
 {
     vec row[WIDE];
     for (int v = 0; v < WIDE; v++) {
@@ -129,16 +138,19 @@ INLINE void add_tile_products(const float *a, long a_stride, const float *panel,
 #pragma GCC unroll 12
     for (int r = 0; r < TILE_ROWS; r++)
         for (int v = 0; v < WIDE; v++)
-            sums[r][v] += a[r * a_stride] * row[v];
+            if (paired)
+                sums[r][v] = add_pairs(sums[r][v], a + r * a_stride, row[v]);
+            else
+                sums[r][v] += a[r * a_stride] * row[v];
 }
 
 /* Multiplies TILE_ROWS rows of a by one panel, for the tile at c + place, and writes the rows from `first` on. It fetches
    its share of the next rows of a, from `soon` on. Unless the inner loop is unrolled in full, GCC keeps sums in memory. */
-static __attribute__((noinline)) void multiply_tile(const struct factors *f, const float *a, const float *panel, long place,
-                                                    long first, const float *soon, struct ahead *next)
+INLINE void multiply_words(const int paired, const struct factors *f, const float *a, const float *panel, long place,
+                           long first, const float *soon, struct ahead *next)
 {
     /* With a constant stride, twelve rows need no registers for their addresses. */
-    const long depth = f->depth, a_stride = ALWAYS_GATHERS ? DEPTH : f->a_stride, c_stride = f->columns;
+    const long depth = count_words(f), a_stride = ALWAYS_GATHERS ? DEPTH : f->a_stride, c_stride = f->columns;
     float *c = f->c + place;
     const float *plus = f->plus ? f->plus + place : NULL;
     vec sums[TILE_ROWS][WIDE] = {0};
@@ -156,10 +168,10 @@ static __attribute__((noinline)) void multiply_tile(const struct factors *f, con
             __builtin_prefetch(soon + r * a_stride + d, 0, 2);
 #pragma GCC unroll 16
         for (int i = 0; i < LINE; i++)
-            add_tile_products(a + d + i, a_stride, panel + (d + i) * STEP, sums);
+            add_tile_products(paired, a + d + i, a_stride, panel + (d + i) * STEP, sums);
     }
     for (; d < depth; d++)
-        add_tile_products(a + d, a_stride, panel + d * STEP, sums);
+        add_tile_products(paired, a + d, a_stride, panel + d * STEP, sums);
 #pragma GCC unroll 12
     for (int r = 0; r < TILE_ROWS; r++)
         for (int v = 0; r >= first && v < WIDE; v++) {
@@ -167,6 +179,15 @@ static __attribute__((noinline)) void multiply_tile(const struct factors *f, con
                 sums[r][v] += load(plus + r * c_stride + v * LANES);
             store(c + r * c_stride + v * LANES, sums[r][v]);
         }
+}
+
+static __attribute__((noinline)) void multiply_tile(const struct factors *f, const float *a, const float *panel, long place,
+                                                    long first, const float *soon, struct ahead *next)
+{
+    if (multiplies_pairs && f->paired)
+        multiply_words(1, f, a, panel, place, first, soon, next);
+    else
+        multiply_words(0, f, a, panel, place, first, soon, next);
 }
 
 /* Computes the rows [start, end) of the SPAN columns from `column` on. */
@@ -181,7 +202,7 @@ static void multiply_task(const struct factors *f, long start, long end, long co
         const long at = smaller(row, f->rows - TILE_ROWS); /* the last tile reaches back into the one before */
         const float *a = f->a + at * f->a_stride;
         for (long i = 0; i < width; i += STEP)
-            multiply_tile(f, a, panels + i * f->depth, at * f->columns + column + i, row - at,
+            multiply_tile(f, a, panels + i * count_words(f), at * f->columns + column + i, row - at,
                           a + (TILE_ROWS + i / STEP * divide_up(TILE_ROWS, PANELS)) * f->a_stride, &next);
     }
 }
@@ -211,16 +232,20 @@ static void gather_rows(struct factors *f, float *to, long threads)
 {
 #pragma omp parallel for num_threads(threads)
     for (long row = 0; row < f->rows; row++)
-        memcpy(to + row * DEPTH, f->a + row * f->a_stride, f->depth * sizeof(float));
+        if (f->paired)
+            pair_row(f->a + row * f->a_stride, f->depth, to + row * DEPTH);
+        else
+            memcpy(to + row * DEPTH, f->a + row * f->a_stride, f->depth * sizeof(float));
     f->a = to, f->a_stride = DEPTH;
 }
 
 /* There are at least TILE_ROWS rows. The columns are a multiple of STEP, and if `turned` the depth is one of 16. Returns
    0, or 1 without memory. */
 int multiply_matrices(const float *a, const char *b, const float *plus, float *c, long rows, long depth, long columns,
-                      long b_bytes, long turned, long threads)
+                      long b_bytes, long turned, long paired, long threads)
 {
-    const long each = divide_up(depth, divide_up(depth, DEPTH) * LINE) * LINE;
+    const long in_word = paired ? 2 : 1, unit = in_word * LINE;
+    const long each = divide_up(depth, divide_up(depth, in_word * DEPTH) * unit) * unit;
     const int gathers = ALWAYS_GATHERS || depth % 1024 == 0;
     float *gathered = gathers ? aligned_alloc(64, rows * DEPTH * sizeof(float)) : NULL;
     if (gathers && !gathered)
@@ -228,7 +253,8 @@ int multiply_matrices(const float *a, const char *b, const float *plus, float *c
     for (long d = 0; d < depth; d += each) {
         struct factors part = {.a = a + d, .b = b + d * (turned ? 1 : columns) * b_bytes, .plus = d ? c : plus, .c = c,
                                .rows = rows, .depth = smaller(each, depth - d), .columns = columns, .a_stride = depth,
-                               .b_stride = turned ? depth : columns, .b_bytes = b_bytes, .turned = turned};
+                               .b_stride = turned ? depth : columns, .b_bytes = b_bytes, .turned = turned,
+                               .paired = paired};
         if (gathered)
             gather_rows(&part, gathered, threads);
         share_tasks(&part, threads);

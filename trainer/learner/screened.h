@@ -30,6 +30,13 @@ static float weigh_row(const struct screening *s, long row, long target, float s
     return total;
 }
 
+INLINE vec load_weights(const struct screen *screen, long token, long input)
+{
+    const long at = token * screen->width + input;
+    return screen->weight_bytes == 2 ? load_widened((const uint16_t *)screen->weights + at)
+                                     : load((const float *)screen->weights + at);
+}
+
 /* Adds weight (the target's row of the output layer - the token's row) to `gradient`, for `count` tokens. */
 static void add_differences(const struct screen *screen, const float *weights, const int *tokens, long count, long target,
                             float *gradient)
@@ -39,13 +46,12 @@ static void add_differences(const struct screen *screen, const float *weights, c
     for (long k = 0; k < count; k++)
         total += weights[tokens[k]];
     for (long i = 0; i < screen->width; i += SCREEN_INPUTS) {
-        const float *columns = screen->weights + i;
         vec sums[VECTORS];
         for (int v = 0; v < VECTORS; v++)
-            sums[v] = total * load(columns + target * screen->width + v * LANES);
+            sums[v] = total * load_weights(screen, target, i + v * LANES);
         for (long k = 0; k < count; k++)
             for (int v = 0; v < VECTORS; v++)
-                sums[v] -= weights[tokens[k]] * load(columns + tokens[k] * screen->width + v * LANES);
+                sums[v] -= weights[tokens[k]] * load_weights(screen, tokens[k], i + v * LANES);
         for (int v = 0; v < VECTORS; v++)
             store(gradient + i + v * LANES, load(gradient + i + v * LANES) + sums[v]);
     }

@@ -39,8 +39,8 @@ def screened_logprobs(
     if ((targets < 0) | (targets >= len(screen.weight))).any():
         raise IndexError(f"a target is not among the {len(screen.weight)} tokens of the output layer")
     targets = targets.long().contiguous()
-    most_rows = min(chunk, MOST_ROWS)
-    logp, entropy, is_flat = _ScreenedLogprobs.apply(hidden.contiguous(), screen, targets, temperature, most_rows)
+    rows, most_rows = hidden.float().contiguous(), min(chunk, MOST_ROWS)
+    logp, entropy, is_flat = _ScreenedLogprobs.apply(rows, screen, targets, temperature, most_rows)
     if not is_flat.any():
         return logp, entropy
     flat_logp, flat_entropy = token_logprobs(

@@ -20,7 +20,7 @@ from trainer.plan.estimate import (
 )
 from trainer.plan.inputs import learner_of, rollout_of, sft_learner_of
 from trainer.plan.layout import Demand, Machine
-from trainer.plan.transfer import count_chunks, count_offered, count_shared
+from trainer.plan.transfer import count_chunks, count_offered, count_rounded, count_shared
 
 MORE_HOST = "take a machine with more host memory"
 EXECUTOR_MIB = {"sqlite": 14, "duckdb": 92, "postgres": 35, "mysql": 28}
@@ -210,10 +210,8 @@ def worker_demands(config: TrainConfig, shape: ModelShape, machine: Machine) -> 
         )
     else:
         parts = ()
-        # The kernel keeps a rounded copy of float32 weights, in half the bytes (rollout/cpu/rounded.py).
-        rounded = 2.0 * shape.parameters * (engine.fused_decoding and engine.dtype == "float32")
         used = min(engine.kv_cache_gib * GIB, _cached_tokens(config) * kv_bytes_per_token(shape, rollout.weight_bytes))
-        own = weights + rounded - count_shared(config, shape)
+        own = weights + count_rounded(config, shape) - count_shared(config, shape)
         host = (process, ("weights", own), ("cache", used), (SPARE, engine.kv_cache_gib * GIB - used))
         remedy = "lower rollout.engine.kv_cache_gib or rollout.workers"
     wide, width = engine.tensor_parallel_size > 1, "rollout.engine.tensor_parallel_size"

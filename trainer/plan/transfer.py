@@ -32,6 +32,15 @@ def keeps_adapters(config: TrainConfig, shape: ModelShape) -> bool:
     return sends_adapters(config) and on_this_cpu and has_kernel and engine.prefix_caching and in_bfloat16
 
 
+def count_rounded(config: TrainConfig, shape: ModelShape) -> float:
+    """What the rounded copy of the weights adds to an engine on a CPU (rollout/cpu/rounded.py). In bfloat16 it takes
+    the place of vLLM's matrices, unless adapters or vLLM's scheduler need these.
+    """
+    engine, copy = config.rollout.engine, 2.0 * shape.parameters
+    keeps_both = copy < SHARED_BYTES and (sends_adapters(config) or not engine.prefix_caching)
+    return copy if engine.fused_decoding and (engine.dtype == "float32" or keeps_both) else 0.0
+
+
 def count_shared(config: TrainConfig, shape: ModelShape) -> float:
     """The weights that an engine reads from the same pages as the learner: all but those of queries, keys and values,
     which a file does not have side by side.

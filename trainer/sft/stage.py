@@ -27,6 +27,7 @@ from rollout.tasks.carriers import Dropped, TaskSet
 from trainer.learner.frozen import freeze
 from trainer.learner.fused import fuse
 from trainer.learner.policy import Policy, add_adapters, gathered_weights, load_model
+from trainer.learner.products import has_pairs
 from trainer.learner.spec import Rendezvous
 from trainer.learner.state import save_policy
 from trainer.learner.storage import keep_base_narrow, narrow_frozen, widen
@@ -194,7 +195,8 @@ def train(
     narrows = config.learner.dtype == "bfloat16" and not adapts and shards is None  # a rank has done so
     if narrows:
         narrow_frozen(policy, exact=on_cpu)
-    if on_cpu and config.learner.dtype == "float32" and (shards is None or config.learner.zero_stage < 3):
+    is_faster = on_cpu and (config.learner.dtype == "float32" or has_pairs())
+    if is_faster and (shards is None or config.learner.zero_stage < 3):
         policy.screen_logits()
     try:
         return fine_tune(

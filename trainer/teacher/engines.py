@@ -19,10 +19,11 @@ from rollout.prompt.tokenizer import open_tokenizer
 from rollout.vllm_backend import build_scoring_engine
 from trainer.batch.sequences import TrainingSequence
 from trainer.learner.cached_reference import CachedReference, can_cache
-from trainer.learner.loading import load_reference
+from trainer.learner.loading import load_reference, screens
 from trainer.learner.packing import PackedBatch, pack_shared_prefix
 from trainer.learner.policy import quiet_transformers
 from trainer.learner.spec import REFERENCE_CACHE_BYTES, LearnerSpec
+from trainer.learner.storage import narrow_frozen
 from trainer.teacher.teacher import Reply, Tokens, pick_sampled
 
 
@@ -60,7 +61,9 @@ class PassesTeacher:
         quiet_transformers()
         torch.set_num_threads(spec.learner.threads)
         self._spec, self._policy = spec, load_reference(spec)
-        if not spec.autocast:
+        if spec.autocast:
+            narrow_frozen(self._policy.language_model.base_model.layers, exact=False)  # as each product would
+        if screens(spec):
             self._policy.screen_logits()
         with self._autocast():
             is_cached = can_cache(self._policy)

@@ -1,18 +1,21 @@
 """The kernel for rounded weights stays near float32, alone and in a real engine."""
 
+import copy
 import os
 from concurrent.futures import ProcessPoolExecutor
+from functools import partial
 from multiprocessing import get_context
 
 import pytest
 import torch
 from transformers import AutoModelForCausalLM
 
+from conf.processor import bfloat16_instructions
 from conf.schema.rollout import EngineConfig, RolloutConfig, SamplingConfig
 from conf.schema.stages import ClusterConfig
-from rollout.cpu.compiler import ROUNDED, compile_kernel
-from rollout.cpu.kernel import Kernel, Rows
-from rollout.cpu.rounded import REACH, RoundedHead, ThreadPool
+from rollout.cpu.compiler import BFLOAT16, ROUNDED, compile_kernel
+from rollout.cpu.kernel import Adapter, Kernel, Rows, stored_dtype
+from rollout.cpu.rounded import REACH, RoundedHead, ThreadPool, take_rows
 from rollout.launch import ray_workers
 from tests.support.models.decoder import VOCABULARY, WIDTH, kernels_model, policy
 
@@ -28,15 +31,20 @@ def library(request):
     return compile_kernel(machine=request.param, flags=ROUNDED)
 
 
+@pytest.fixture(scope="module")
+def narrow_library():
+    return compile_kernel(flags=(*ROUNDED, BFLOAT16))
+
+
 def build_kernel(library, model, threads=1):
-    caches = [torch.full((5, 2, 32, 2 * WIDTH), torch.nan) for _ in model.layers]
+    caches = [torch.full((5, 2, 32, 2 * WIDTH), torch.nan, dtype=stored_dtype(library)) for _ in model.layers]
     return Kernel(library, kernels_model(model, caches, 160), threads)
 
 
 def read_tokens(kernel, model, tokens, first=0):
     places = first + torch.arange(len(tokens))
     table = torch.arange(5, dtype=torch.int32).repeat(len(tokens), 1)
-    hidden = model.embed_tokens(tokens)
+    hidden = take_rows(model.embed_tokens.weight, tokens)
     kernel.decode(Rows(positions=places, slots=places, table=table, lengths=(places + 1).int()), hidden)
     return hidden
 
@@ -53,6 +61,54 @@ def test_it_is_a_forward_pass_for_any_rows_and_threads(library, kind):
     for first, end in ((0, 30), (30, 31), (31, 38), (38, 40)):
         part = read_tokens(kernel, model, tokens[first:end], first)
         assert (part - expected[first:end]).norm() < 5e-3 * part.norm()
+
+
+def narrow_weights(model):
+    """Rounds the weights to bfloat16, and leaves the rotary angles exact. Returns the same model in float32."""
+    for parameter in model.parameters():
+        parameter.data = parameter.data.bfloat16().float()
+    wide = copy.deepcopy(model)
+    for parameter in model.parameters():
+        parameter.data = parameter.data.bfloat16()
+    return wide
+
+
+@pytest.mark.parametrize("kind", ["qwen2", "llama", "smollm3"])
+@torch.no_grad()
+def test_bfloat16_weights_get_a_pass_that_is_nearer_to_the_exact_one_than_torchs(narrow_library, kind):
+    model, tokens = policy(6, 2, kind, HIDDEN, inner=128), torch.arange(157) * 7 % VOCABULARY
+    expected = narrow_weights(model)(tokens[None]).last_hidden_state[0]
+    whole = read_tokens(build_kernel(narrow_library, model), model, tokens)
+    assert (whole - expected).norm() < 0.5 * (model(tokens[None]).last_hidden_state[0] - expected).norm()
+    assert torch.equal(read_tokens(build_kernel(narrow_library, model, threads=3), model, tokens), whole)
+
+
+@torch.no_grad()
+def test_adapters_are_added_before_the_rounding_and_leave_the_weights_alone(narrow_library):
+    model = policy(6, 2, "llama", HIDDEN, inner=128)
+    narrow_weights(model)
+    matrix, hidden = build_kernel(narrow_library, model).matrices[0]["down"], torch.randn(40, 128)
+    weight, plain = matrix.weight.clone(), matrix.project(hidden)
+    # Below half a step of bfloat16 for most weights, so that a merge into them would lose it.
+    adapter = Adapter(left=torch.full((100, 2), 0.01), right=torch.full((2, 128), 0.01), first=50)
+    matrix.adapt([adapter])
+    change = matrix.project(hidden.abs()) - hidden.abs() @ weight.float().T
+    assert change[:, 50:150].mean().item() == pytest.approx(2e-4 * hidden.abs().sum(1).mean().item(), rel=0.03)
+    assert change[:, :50].mean().abs() < 1e-3
+    assert torch.equal(matrix.weight, weight)
+    matrix.adapt(())
+    assert torch.equal(matrix.project(hidden), plain)
+
+
+def test_a_bfloat16_output_layer_gets_the_logits_of_its_float32_copy(library, narrow_library):
+    torch.manual_seed(0)
+    hidden, weight = torch.randn(7, HIDDEN), (0.4 * torch.randn(2048, HIDDEN) + torch.randn(HIDDEN)).bfloat16()
+    narrow, wide = (
+        RoundedHead(ThreadPool(narrow_library, 2), weight),
+        RoundedHead(ThreadPool(library, 2), weight.float()),
+    )
+    temperatures = [0.5] * 6 + [10.0]
+    torch.testing.assert_close(narrow.screen(hidden, temperatures), wide.screen(hidden, temperatures))
 
 
 @pytest.mark.parametrize("name", ["qkv", "out", "gate_up", "down"])
@@ -110,25 +166,29 @@ def test_a_strict_limit_gets_an_engine_that_does_not_round(limit, exact):
 
 
 @torch.no_grad()
-def sample_after_updates(folder, prefix_caching):
+def sample_after_updates(folder, prefix_caching, dtype="float32", exact=False):
     """Returns the mean difference between an engine and transformers after each of several partial updates."""
     from rollout import vllm_backend
     from rollout.engine import RolloutEngine
     from rollout.port import EngineSpec, GenerationRequest
     from rollout.weights.shared_memory import SharedMemorySender
 
-    config = EngineConfig(dtype="float32", kv_cache_gib=0.1, threads=2, prefix_caching=prefix_caching)
+    config = EngineConfig(dtype=dtype, kv_cache_gib=0.1, threads=2, prefix_caching=prefix_caching)
     os.environ.update(vllm_backend.environment(config, "cpu"))
     vllm_backend.SMALL_POLICY = 0
     settings = {"max_model_len": 64, "seed": 0, "accelerator": "cpu", "weight_transfer": "shared_memory"}
-    engine = RolloutEngine(EngineSpec(model=folder, engine=config, **settings))
-    model, sender = AutoModelForCausalLM.from_pretrained(folder), SharedMemorySender(torch.float32)
+    engine = RolloutEngine(EngineSpec(model=folder, engine=config, exact=exact, **settings))
+    model, sender = AutoModelForCausalLM.from_pretrained(folder), SharedMemorySender(getattr(torch, dtype))
+    assert not prefix_caching or engine._scheduler._passes.rounds_weights is not exact
     torch.manual_seed(0)
     prompt, differences = tuple(range(5, 40)), []
-    for version, part in enumerate(["", "mlp", "self_attn", "embed", "norm"], start=1):
+    # The other rows of these matrices exist only as the rounded copy. vLLM itself reloads whole modules.
+    pieces = ["mlp.up_proj", "k_proj.weight", "bias"] if prefix_caching and not exact else []
+    parts = [*pieces, "", "mlp", "self_attn", "embed", "norm"]
+    for version, part in enumerate(parts, start=1):
         changed = [(name, weight) for name, weight in model.named_parameters() if part in name]
         for _, weight in changed:
-            weight.add_(0.05 * torch.randn_like(weight))
+            weight.copy_((weight + 0.05 * torch.randn_like(weight)).to(getattr(torch, dtype)))
         engine.update_weights(sender.publish(changed, version))
         engine.add(GenerationRequest(id="group", prompt_ids=prompt, n=4, sampling=SamplingConfig(max_tokens=16)))
         while engine.pending:
@@ -149,3 +209,54 @@ def test_an_engine_rounds_each_update_of_its_weights_with_either_scheduler(tiny_
         for differences in process.map(sample_after_updates, [str(tiny_policy)] * 2, [False, True]):
             assert min(differences) > 1e-5, "float32 would be nearer"
             assert max(differences) < 2e-3
+
+
+@pytest.mark.skipif("AMX" in bfloat16_instructions(), reason="there vLLM multiplies weights that it has repacked")
+def test_a_small_bfloat16_engine_rounds_each_update_and_comes_nearer_to_float32(tiny_policy):
+    sample = partial(sample_after_updates, str(tiny_policy), True, "bfloat16")
+    with ProcessPoolExecutor(1, get_context("spawn")) as process:
+        rounded, plain = process.map(sample, [False, True])
+    assert sum(rounded) < sum(plain)
+    assert max(rounded) < 1e-2
+
+
+@torch.no_grad()
+def sample_with_adapters(folder):
+    """Returns the share of zeros in vLLM's matrices at the start, and the mean difference with adapters."""
+    from conf.schema.learner import LoraConfig
+    from rollout import vllm_backend
+    from rollout.engine import RolloutEngine
+    from rollout.port import EngineSpec, GenerationRequest
+    from rollout.weights.shared_memory import SharedMemorySender
+    from trainer.learner.adapters import gathered_adapters, publish_adapters
+    from trainer.learner.policy import add_adapters
+
+    config = EngineConfig(dtype="bfloat16", kv_cache_gib=0.1)
+    os.environ.update(vllm_backend.environment(config, "cpu"))
+    vllm_backend.SMALL_POLICY = 0
+    settings = {"max_model_len": 64, "seed": 0, "accelerator": "cpu", "weight_transfer": "shared_memory"}
+    engine = RolloutEngine(EngineSpec(model=str(folder), engine=config, **settings))
+    zeros = (engine._scheduler._passes._kernel.model.layers[0].gate_up == 0).float().mean().item()
+    model, sender = AutoModelForCausalLM.from_pretrained(folder), SharedMemorySender(torch.bfloat16)
+    add_adapters(model, LoraConfig(rank=4), seed=0)
+    for parameter in model.parameters():
+        if parameter.requires_grad:
+            parameter.normal_(std=0.02)
+    adapters = gathered_adapters(model, folder, sharded=False)
+    engine.update_weights(publish_adapters(sender, adapters, 1, model=model, folder=str(folder)))
+    prompt = tuple(range(5, 40))
+    engine.add(GenerationRequest(id="group", prompt_ids=prompt, n=1, sampling=SamplingConfig(max_tokens=16)))
+    while engine.pending:
+        groups = engine.step()
+    (completion,) = groups[0].completions
+    logits = model(torch.tensor([prompt + completion.token_ids])).logits[0, len(prompt) - 1 : -1]
+    expected = logits.log_softmax(1)[range(len(logits)), completion.token_ids]
+    return zeros, (expected - torch.tensor(completion.logprobs)).abs().mean().item()
+
+
+@pytest.mark.skipif("AMX" in bfloat16_instructions(), reason="there vLLM multiplies weights that it has repacked")
+def test_released_matrices_are_loaded_again_for_adapters(tiny_policy):
+    with ProcessPoolExecutor(1, get_context("spawn")) as process:
+        zeros, difference = process.submit(sample_with_adapters, tiny_policy).result()
+    assert zeros > 0.9
+    assert difference < 2e-2

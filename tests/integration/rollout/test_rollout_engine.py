@@ -407,7 +407,7 @@ def test_adapters_leave_the_weights_in_their_file(runner: asyncio.Runner, tiny_p
         from rollout.vllm_backend import share_weights
 
         with patch.object(decoder, "SHARED_BYTES", 0):
-            share_weights(engine._engine, tmp_path)
+            share_weights(engine._engine, engine._spec, tmp_path)
 
     def count_pages(engine: Any) -> tuple[int, int]:
         """Bytes that the engine reads from the file, and those of which it has made its own copy."""

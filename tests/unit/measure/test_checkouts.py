@@ -25,10 +25,33 @@ def test_the_sides_take_turns_and_the_first_step_is_not_counted(tmp_path, monkey
 
     monkeypatch.setattr(checkouts, "run_process", run_process)
     given = Namespace(other=tmp_path / "old", output=tmp_path, model="m", data="d", steps=2, rounds=1)
-    given.measures, given.settings = ["grpo", "all_weights"], []
+    given.measures, given.settings, given.other_settings = ["grpo", "all_weights"], [], []
     lines = checkouts.table(checkouts.compare(given))
     assert started == [("grpo-other-0", False), ("grpo-this-0", False), ("all_weights-this-0", True)]
     assert lines[1].split() == ["grpo", "8.00", "32.00", "4.00", "8.0", "2.0"]
+
+
+def test_each_round_has_its_seed_and_records_reward_and_sampling(tmp_path, monkeypatch):
+    commands = {}
+
+    def run_process(command, *, name, log, timeout_s, environment):
+        commands[name] = command
+        step = {"perf/completions": 64, "perf/step_s": 4.0, "perf/generated_tokens": 900, "perf/generate_s": 3.0}
+        rows = [{"step": 0, "eval/tasks": 100, "perf/evaluate_s": 20.0}]
+        rows += [step | {"step": number, "reward/total/mean": number} for number in (1, 2, 3)]
+        (tmp_path / name).mkdir()
+        (tmp_path / name / "metrics.jsonl").write_text("".join(json.dumps(row) + "\n" for row in rows))
+        return 0
+
+    monkeypatch.setattr(checkouts, "run_process", run_process)
+    given = Namespace(other=tmp_path / "old", output=tmp_path, model="m", data=None, steps=2, rounds=2, settings=[])
+    given.measures, given.other_settings = ["finer_small", "vote"], ["rollout.engine.dtype=float32"]
+    found = checkouts.compare(given)
+    speed = found["finer_small"]["this"][1]
+    assert (speed.sampled_per_second, speed.reward, found["vote"]["other"][0].per_second) == (300, 2.5, 5)
+    assert {"seed=1", "rollout.engine.dtype=float32"} <= set(commands["finer_small-other-1"])
+    assert set(commands["finer_small-this-1"]) & {"seed=1", "rollout.engine.dtype=float32"} == {"seed=1"}
+    assert "evaluation.before=false" not in commands["vote-this-0"]
 
 
 def test_adapters_are_measured_on_one_trained_group_a_step(tmp_path):

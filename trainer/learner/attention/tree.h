@@ -34,7 +34,7 @@ INLINE void multiply_block(const int rows, const float *a, long down, long acros
         for (int v = 0; v < WIDE; v++)
             sums[r][v] = add ? load(c + r * c_stride + v * LANES) : (vec){0};
     for (long d = 0; d < depth; d++)
-        add_products(rows, WIDE, a + d * across, down, b + d * b_stride, sums);
+        add_products(rows, WIDE, a + d * across, down, b, d * b_stride, sums, FLOATS);
     for (int r = 0; r < rows; r++)
         for (int v = 0; v < WIDE; v++)
             store(c + r * c_stride + v * LANES, sums[r][v]);

@@ -13,6 +13,7 @@ from trainer.learner.blocks import add_attention, add_mlp, runs_blocks
 from trainer.learner.fused import fuse
 from trainer.learner.packing import PACKERS
 from trainer.learner.policy import Policy, add_adapters, load_model
+from trainer.learner.products import has_pairs
 from trainer.learner.reference import WithoutAdapters
 from trainer.learner.storage import keep_base_narrow
 
@@ -89,9 +90,14 @@ def test_log_probabilities_and_gradients_are_exact(tmp_path, kind, checkpointing
     assert (reference - found).abs().mean() > 0.05
 
 
-def test_under_autocast_the_fused_modules_give_nearly_the_same_gradient(tmp_path):
-    """As on processors with instructions for bfloat16."""
+@pytest.mark.parametrize("checkpointing", [False, True])
+@pytest.mark.parametrize("paired", sorted({False, has_pairs()}))
+def test_under_autocast_the_gradient_is_nearly_the_same(tmp_path, monkeypatch, paired, checkpointing):
+    """As on processors with instructions for bfloat16: with AMX the modules compute it, and otherwise the blocks."""
+    monkeypatch.setattr("trainer.learner.blocks.has_pairs", lambda: paired)
     model, exact = make_models(tmp_path, "smollm3", autocast=True)
+    if checkpointing:
+        model.gradient_checkpointing_enable({"use_reentrant": False})
     add_random_adapters(exact)
     with torch.autocast("cpu", dtype=torch.bfloat16):
         found = Policy(model, temperature=1.0, chunk=8).train()(BATCH)[0]

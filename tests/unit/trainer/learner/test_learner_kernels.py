@@ -22,6 +22,8 @@ from trainer.learner.fused import _rotated, fuse
 from trainer.learner.layers import ENTRY_BYTES, LowerOutputs, count_frozen_layers
 from trainer.learner.logprobs import token_logprobs
 from trainer.learner.policy import Policy
+from trainer.learner.products import has_pairs
+from trainer.learner.storage import narrow_frozen
 from trainer.sft.corpus import Example
 from trainer.sft.packing import packed
 from trainer.sft.repeats import keep_lower_outputs
@@ -183,10 +185,52 @@ def test_short_sequences_in_bfloat16_walk_the_tree_and_keep_their_gradients(long
     policy, (batch,) = make_policy(make_model()), packed(make_examples(3), "shared_prefix", budget=1000)
     expected = take_gradients(policy.language_model, policy(batch)[0].sum())
     monkeypatch.setattr("trainer.learner.fused.LONGEST_WIDENED", longest)
+    monkeypatch.setattr("trainer.learner.blocks.has_pairs", lambda: False)
     with torch.profiler.profile() as profile, torch.autocast("cpu", torch.bfloat16):
         loss = policy(batch)[0].sum()
     assert sum(event.name == "RotaryTreeAttention" for event in profile.events()) == walks
     assert_near(take_gradients(policy.language_model, loss), expected, 0.05)
+
+
+@pytest.mark.skipif(not has_pairs(), reason="needs AVX512-BF16 without AMX")
+@pytest.mark.parametrize("frozen", [(), ("embeddings", "mlp")])
+def test_paired_blocks_are_nearer_to_float32_than_the_modules_and_keep_less(frozen, monkeypatch) -> None:
+    policy, (batch,) = make_policy(make_model()), packed(make_examples(3), "shared_prefix", budget=1000)
+    freeze(policy.language_model, frozen, 0)
+
+    def step(*, autocast: bool) -> tuple[torch.Tensor, int]:
+        kept = {}
+        with torch.autograd.graph.saved_tensors_hooks(lambda t: kept.setdefault(id(t), t), lambda t: t):
+            with torch.autocast("cpu", torch.bfloat16, enabled=autocast):
+                loss = policy(batch)[0].sum()
+                assert torch.is_autocast_enabled("cpu") == autocast
+        gradient = torch.cat([part.flatten() for part in take_gradients(policy.language_model, loss)])
+        return gradient, sum({t.data_ptr(): t.nbytes for t in kept.values() if batch.forwarded in t.shape}.values())
+
+    exact, _ = step(autocast=False)
+    paired, paired_bytes = step(autocast=True)
+    monkeypatch.setattr("trainer.learner.blocks.has_pairs", lambda: False)
+    by_modules, module_bytes = step(autocast=True)
+    assert 1e-4 * exact.norm() < (paired - exact).norm() < (by_modules - exact).norm()
+    assert paired_bytes <= module_bytes
+
+
+@pytest.mark.skipif(not has_pairs(), reason="needs AVX512-BF16 without AMX")
+def test_a_cached_reference_under_autocast_equals_a_policy_with_its_weights() -> None:
+    model = make_model()
+    model.model.embed_tokens.weight.data = model.model.embed_tokens.weight.data.bfloat16().float()
+    reference = make_policy(model).eval().requires_grad_(False)
+    freeze(model, ["embeddings"], 2)
+    policy, examples = make_policy(model), make_examples(6)
+    narrow_frozen(policy)
+    assert count_shared_layers(reference, policy) == 2
+    cached = CachedReference(reference, shared_layers=2, limit=2**20)
+    for step in (examples[:4], examples[2:]):
+        (batch,) = packed(step, "shared_prefix", budget=1000)
+        with torch.autocast("cpu", torch.bfloat16):
+            assert can_cache(reference)
+            logp, lower = cached.forward(batch)
+            torch.testing.assert_close(policy(batch, lower)[0], logp, rtol=0, atol=1e-6)
 
 
 def test_kept_lower_outputs_serve_bfloat16() -> None:
@@ -281,4 +325,4 @@ def test_a_reference_with_other_frozen_weights_shares_no_layer() -> None:
     model.model.layers[1].mlp.up_proj.weight.data[0, 0] += 1
     assert count_shared_layers(reference, make_policy(model)) == 0
     with torch.autocast("cpu"):
-        assert not can_cache(reference)
+        assert can_cache(reference) == has_pairs()

@@ -67,6 +67,36 @@ def test_sums_and_gradients_of_weights_are_exact_whoever_multiplies(rows: int, d
     assert torch.equal(plus.double(), exact[2])
 
 
+needs_pairs = pytest.mark.skipif(not products.has_pairs(), reason="needs AVX512-BF16 without AMX")
+
+
+@needs_pairs
+@pytest.mark.parametrize("dtype", [torch.float32, torch.bfloat16])
+@pytest.mark.parametrize("turned", [False, True])
+@pytest.mark.parametrize(("rows", "depth", "columns"), [(1, 32, 32), (17, 608, 160), (49, 2368, 64), (800, 64, 96)])
+def test_a_paired_product_is_that_of_the_rounded_factors(rows, depth, columns, turned, dtype) -> None:
+    left, right, plus = torch.randn(rows, depth), torch.randn(depth, columns), torch.randn(rows, columns)
+    matrix, found = (right.T.contiguous() if turned else right).to(dtype), []
+    for threads in (1, 2, 5):
+        torch.set_num_threads(threads)
+        found.append(multiply_rows(left, matrix, turned=turned, plus=plus, paired=True))
+    assert_near(found[:1], [left.bfloat16().double() @ right.bfloat16().double() + plus])
+    assert all(torch.equal(product, found[0]) for product in found)
+    left[-1, -1] = torch.nan
+    damaged = multiply_rows(left, matrix, turned=turned, paired=True)
+    assert damaged.isnan().sum(1).tolist() == [0] * (rows - 1) + [columns]
+
+
+@needs_pairs
+@pytest.mark.parametrize("dtype", [torch.float32, torch.bfloat16])
+@pytest.mark.parametrize("rows", [16, 17, 47, 603, 1153, 2400])
+def test_a_paired_gradient_of_a_weight_reads_no_row_beyond_an_odd_number(rows, dtype) -> None:
+    above, inputs = torch.randn(rows, 96), torch.randn(rows + 1, 64).to(dtype)
+    inputs[-1] = torch.nan
+    found = multiply_columns(above, inputs[:-1], paired=True)
+    assert_near([found], [above.bfloat16().double().T @ inputs[:-1].bfloat16().double()])
+
+
 def test_the_output_layer_has_exact_gradients_in_kept_and_in_repeated_chunks() -> None:
     inputs = [torch.randn(45, 32).div(4).requires_grad_(), torch.randn(608, 32, requires_grad=True)]
     targets, (hidden, weight) = torch.randint(608, (45,)), (one.double() for one in inputs)

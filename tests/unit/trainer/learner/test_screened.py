@@ -25,10 +25,12 @@ def make_layer(spread=0.4):
 
 @pytest.mark.parametrize("spread", [0.01, 0.4, 1.0], ids=["flat", "usual", "peaked"])
 @pytest.mark.parametrize("outlier", [0.0, 60.0])
-def test_it_agrees_with_a_softmax_in_double_precision(spread, outlier):
+@pytest.mark.parametrize("dtype", [torch.float32, torch.bfloat16])
+def test_it_agrees_with_a_softmax_in_double_precision(spread, outlier, dtype):
     hidden, weight = make_layer(spread)
     hidden[:, 3] += outlier
     weight[:, 3] *= 0.05
+    weight = weight.to(dtype)
     hidden.requires_grad_()
     exact = (hidden.double() @ weight.double().T / 0.8).log_softmax(1)
     targets = torch.cat([exact[:12].argmax(1), exact[12:].argmin(1)])
@@ -55,7 +57,7 @@ def test_a_damaged_row_reaches_the_gradient(damage):
 
 def test_other_layers_and_unknown_targets_are_refused():
     hidden, weight = make_layer()
-    for other in (weight.clone().requires_grad_(), weight.bfloat16(), weight[:1024], weight[:, :96].contiguous()):
+    for other in (weight.clone().requires_grad_(), weight.half(), weight[:1024], weight[:, :96].contiguous()):
         assert build_screen(other) is None
     with pytest.raises(IndexError, match="16384 tokens"):
         screened_logprobs(hidden[:1], build_screen(weight), torch.tensor([LEAST_TOKENS]), temperature=1, chunk=8)
