@@ -6,6 +6,9 @@ Each stage writes the questions into FOLDER if they are not there, and goes on w
   control    lets the teacher answer the same questions, and runs SFT on these answers for the rest of the same
              minutes, also with two seeds. It compares the results with the students, which must exist.
 
+With --cosql, the questions are about other databases than Spider dev. Without it, they are a half of Spider dev, and the
+other half is scored.
+
 Example:
   python -m trials.distillation student runs/distil --spider spider --cosql cosql_train.json
 """
@@ -21,7 +24,7 @@ from conf.errors import QuorumError
 from conf.load import quoted
 from conf.processes import module_command
 from conf.terminal import tell_errors
-from trials.distillation.questions import write_answers, write_questions
+from trials.distillation.questions import TEST, split_dev, write_answers, write_questions
 
 START, TEACHER = "smollm2_135m_sql_v2", "smollm2_360m_sql_grpo"
 SFT = (
@@ -51,9 +54,11 @@ def _score(given: Namespace, name: str, model: str | Path) -> str:
     output = given.folder / f"dev-{name}"
     if (output / "scores.json").is_file():
         return str(output)
-    places = {"data.root": given.spider, "data.questions": given.dev, "model.path": model, "output": output}
+    questions = given.dev if given.cosql else given.folder / TEST
+    places = {"data.root": given.spider, "data.questions": questions, "model.path": model, "output": output}
     written = (f"{setting}={quoted(str(value))}" for setting, value in places.items())
-    _run("benchmarks.spider", *written, "engine.dtype=float32", "sampling.n=1", "sampling.temperature=0")
+    engine = ("engine.dtype=float32", "engine.threads=2")
+    _run("benchmarks.spider", *written, *engine, "sampling.n=1", "sampling.temperature=0")
     return str(output)
 
 
@@ -91,15 +96,22 @@ def main(arguments: Sequence[str]) -> int:
     parser.add_argument("stage", choices=("questions", "student", "control"))
     parser.add_argument("folder", type=lambda text: Path(text).resolve())
     parser.add_argument("--spider", type=Path, required=True, help="the folder of `quorum data spider`")
-    parser.add_argument("--cosql", type=Path, required=True, help="CoSQL's cosql_train.json")
+    parser.add_argument("--cosql", type=Path, help="CoSQL's cosql_train.json")
     parser.add_argument("--dev", default="dev_with_database.json", help="the file of Spider's questions to score")
     parser.add_argument("--minutes", type=float, default=60.0, help="of each training")
     parser.add_argument("--seeds", type=int, default=2)
     parser.add_argument("--validation", type=int, default=200, help="questions of an evaluation during a training")
     parser.add_argument("--size", type=int, help="training questions (default: all)")
     given = parser.parse_args(arguments)
-    if not (given.folder / "train.jsonl").is_file():
+    is_new = not (given.folder / "train.jsonl").is_file()
+    if is_new and given.cosql:
         write_questions(given.folder, given.spider, given.cosql)
+    elif is_new:
+        split_dev(given.folder, given.spider, given.dev)
+    elif (given.folder / TEST).is_file() == bool(given.cosql):
+        raise QuorumError(
+            f"{given.folder} was begun {'without' if given.cosql else 'with'} --cosql: go on in the same way"
+        )
     if given.stage == "student":
         _measure_students(given)
     elif given.stage == "control":

@@ -21,6 +21,8 @@ from trainer.teacher.source import find_folder
 
 HELD_OUT_DATABASES = 10
 """Those of Spider's training part on which no shipped model was trained."""
+TEST = "test.json"
+VALIDATION_EVERY = 5
 
 
 def write_questions(folder: Path, spider: Path, cosql: Path) -> None:
@@ -41,6 +43,29 @@ def write_questions(folder: Path, spider: Path, cosql: Path) -> None:
     folder.mkdir(parents=True, exist_ok=True)
     write_tasks(folder / "heldout.jsonl", tasks.heldout)
     write_lines(folder / "train.jsonl", lines)
+
+
+def split_dev(folder: Path, spider: Path, dev: str) -> None:
+    """Every second query of Spider dev goes into TEST with all its wordings, so that none of these is trained on. Of
+    the other questions, a fifth validates, and the rest goes into train.jsonl without its queries.
+    """
+    numbers: dict[tuple[str, str], int] = {}
+    tested, validating, training = [], [], []
+    for entry in json.loads((spider / dev).read_text(encoding="utf-8")):
+        name = entry["db_id"]
+        number = numbers.setdefault((name, "".join(entry["query"].lower().split())), len(numbers))
+        database = spider.resolve() / "database" / name / f"{name}.sqlite"
+        line = {"question": entry["question"], "database": str(database)}
+        if number % 2:
+            tested.append(entry)
+        elif number // 2 % VALIDATION_EVERY == 0:
+            validating.append(line | {"sql": entry["query"]})
+        else:
+            training.append(line)
+    folder.mkdir(parents=True, exist_ok=True)
+    (folder / TEST).write_text(json.dumps(tested), encoding="utf-8")
+    write_lines(folder / "heldout.jsonl", validating)
+    write_lines(folder / "train.jsonl", training)
 
 
 def write_answers(file: Path, settings: list[str]) -> None:
