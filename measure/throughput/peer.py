@@ -24,7 +24,7 @@ from conf.errors import QuorumError
 from conf.load import load
 from conf.schema.root import TrainConfig
 from measure.throughput.peer_episodes import PeerEpisode, message_of
-from measure.throughput.peer_options import grpo_options
+from measure.throughput.peer_options import choose_weights, grpo_options
 from rewards.builder import open_scorer
 from rewards.carriers import Answer, ScoreRequest
 from rewards.scorer import Scorer
@@ -164,8 +164,7 @@ def episodes_of(
 
 def peer_model(config: TrainConfig, folder: str) -> PreTrainedModel:
     """The policy with the learner's trained tensors."""
-    dtype = torch.bfloat16 if config.cluster.accelerator == "gpu" else torch.float32
-    model = AutoModelForCausalLM.from_pretrained(folder, dtype=dtype, trust_remote_code=False)
+    model = AutoModelForCausalLM.from_pretrained(folder, dtype=choose_weights(config), trust_remote_code=False)
     freeze(model, *config.learner.kept, section="learner")
     return model
 

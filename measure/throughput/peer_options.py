@@ -9,6 +9,11 @@ from conf.schema.algo import ClippedLoss
 from conf.schema.root import TrainConfig
 
 
+def choose_weights(config: TrainConfig) -> str:
+    """The format of TRL's weights. Where products are in bfloat16, it is fastest without float32 masters."""
+    return "bfloat16" if config.cluster.accelerator == "gpu" or config.learner.dtype == "bfloat16" else "float32"
+
+
 def grpo_options(config: TrainConfig, spec: Mapping[str, Any]) -> dict[str, Any]:
     """The arguments for TRL's GRPOConfig.
 

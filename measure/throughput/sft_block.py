@@ -20,6 +20,7 @@ from trl import SFTConfig, SFTTrainer
 
 from conf.load import load
 from conf.schema.root import TrainConfig
+from measure.throughput.peer_options import choose_weights
 from rollout.prompt.tokenizer import load_tokenizer
 from trainer.learner.fused import fuse
 from trainer.learner.policy import Policy, load_model
@@ -73,7 +74,7 @@ def plain(config: TrainConfig, policy: Path, steps: Steps, spec: Mapping[str, An
     masks = [[int(place >= one.prompt_tokens) for place in range(len(one.input_ids))] for one in examples]
     clock = _Ends()
     trainer = _PlainTrainer(
-        model=AutoModelForCausalLM.from_pretrained(policy, dtype=torch.float32, trust_remote_code=False),
+        model=AutoModelForCausalLM.from_pretrained(policy, dtype=choose_weights(config), trust_remote_code=False),
         processing_class=load_tokenizer(policy),
         args=SFTConfig(**plain_options(config, steps=len(steps), spec=spec)),
         train_dataset=Dataset.from_dict({"input_ids": [one.input_ids for one in examples], "completion_mask": masks}),

@@ -6,7 +6,7 @@
 * device: the same with a policy of any published shape and the sizes in `measure`
 * spider: real questions for a pretrained policy, as in experiment=smollm2_spider
 * smollm3_spider: the step of that experiment with a compact schema, whose questions are about one database. Both sides
-  train adapters, and TRL gets float32 weights on a CPU
+  train adapters
 * one_database: the step of experiment=one_database, with the policy, questions and prompts of a trained project
 * finer_small: the step of experiment=finer_small, with its KL term, its rewards and every completion trained. Policy,
   questions and prompts are those with which a run of it began GRPO

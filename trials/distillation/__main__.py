@@ -6,8 +6,8 @@ Each stage writes the questions into FOLDER if they are not there, and goes on w
   control    lets the teacher answer the same questions, and runs SFT on these answers for the rest of the same
              minutes, also with two seeds. It compares the results with the students, which must exist.
 
-With --cosql, the questions are about other databases than Spider dev. Without it, they are a half of Spider dev, and the
-other half is scored.
+With --cosql, the questions are about other databases than Spider dev. Without it, they are a half of Spider dev, and
+the other half is scored.
 
 Example:
   python -m trials.distillation student runs/distil --spider spider --cosql cosql_train.json

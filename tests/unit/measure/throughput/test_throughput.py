@@ -27,7 +27,7 @@ from measure.throughput.blocks import (
 from measure.throughput.comparison import compare, table
 from measure.throughput.device import settings_of, summary
 from measure.throughput.learning import draw_learning
-from measure.throughput.peer_options import grpo_options
+from measure.throughput.peer_options import choose_weights, grpo_options
 from measure.throughput.sft import compare_sft, sft_table, steps_by_system
 from measure.throughput.workloads import (
     VARIANTS,
@@ -472,3 +472,8 @@ def test_the_plot_shows_every_curve():
     assert ends[0][0] == ends[1][0]
     assert float(ends[0][1]) < float(ends[1][1])
     assert "TRL GRPOTrainer" in [text.text for text in svg.findall(".//{http://www.w3.org/2000/svg}text")]
+
+
+@pytest.mark.parametrize("dtype", ["float32", "bfloat16"])
+def test_trl_gets_its_weights_in_the_format_of_the_products(dtype: str) -> None:
+    assert choose_weights(load(TrainConfig, "train", [f"learner.dtype={dtype}"])) == dtype
