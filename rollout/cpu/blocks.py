@@ -10,6 +10,9 @@ from collections import OrderedDict
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
 
+KEPT_SPENT = 64
+"""With more spent blocks, the oldest is used again before an untouched one, whose pages the system must first clear."""
+
 
 @dataclass(slots=True, eq=False)
 class Block:
@@ -37,6 +40,7 @@ class BlockPool:
         """Forgets all contents and all users."""
         self._first: dict[str, Block] = {}
         self._idle: OrderedDict[Block, None] = OrderedDict()
+        self._spent: OrderedDict[Block, None] = OrderedDict()
         self.touched = 0
         """The number of blocks that have been used."""
 
@@ -66,6 +70,7 @@ class BlockPool:
         for block in blocks:
             block.users += 1
             self._idle.pop(block, None)
+            self._spent.pop(block, None)
         self.extend(blocks, room)
         if rest:  # the source may just have been given out, but nothing has been written to it yet
             self._copy(source[whole].number, blocks[whole].number)
@@ -91,12 +96,16 @@ class BlockPool:
             block.index[key] = block
             block.keys.append(key)
 
-    def release(self, blocks: Sequence[Block]) -> None:
-        """Ends one use of these blocks. The last of them is the first to lose its contents."""
-        for block in reversed(blocks):
+    def release(self, blocks: Sequence[Block], needed: int | None = None) -> None:
+        """Ends one use of these blocks, of which the last loses its contents first. Those after the first `needed`
+        tokens are spent: they will hardly be read again.
+        """
+        for place, block in reversed(list(enumerate(blocks))):
             block.users -= 1
             if not block.users:
                 self._idle[block] = None
+                if needed is not None and place * self._size >= needed:
+                    self._spent[block] = None
 
     @property
     def _free(self) -> int:
@@ -106,10 +115,13 @@ class BlockPool:
         """Untouched blocks go in the order of their addresses: scattered ones would bring back every large page of the
         cache (memory.py).
         """
-        if self.touched < self._count:
+        reuses = len(self._spent) > KEPT_SPENT
+        if self.touched < self._count and not reuses:
             self.touched += 1
             return self.touched - 1
-        block, _ = self._idle.popitem(last=False)
+        block = next(iter(self._spent if reuses else self._idle))
+        del self._idle[block]
+        self._spent.pop(block, None)
         for key in block.keys:
             if block.index.get(key) is block:
                 del block.index[key]

@@ -133,6 +133,8 @@ struct inputs {
     long rows;
 };
 
+INLINE float from_bits(uint32_t bits) { return (union { uint32_t bits; float value; }){bits}.value; }
+
 /* The largest magnitude; not finite if one of the values is not. Bits order as magnitudes do, with NaN on top. */
 INLINE float find_largest(const float *values, long count)
 {
@@ -142,9 +144,7 @@ INLINE float find_largest(const float *values, long count)
         memcpy(&bits, values + i, sizeof bits);
         top = (bits & INT32_MAX) > top ? bits & INT32_MAX : top;
     }
-    float largest;
-    memcpy(&largest, &top, sizeof largest);
-    return largest;
+    return from_bits(top);
 }
 
 /* The RMS norm of one row, times `weights`. */
@@ -173,13 +173,6 @@ static void quantise_row(const struct inputs *inputs, long row, const float *res
         for (int i = 0; i < GROUP; i++)
             levels[i] = round_small(values[g * GROUP + i] * inverse);
     }
-}
-
-INLINE float from_bits(uint32_t bits)
-{
-    float value;
-    memcpy(&value, &bits, sizeof value);
-    return value;
 }
 
 /* Returns whether all weights are finite. */

@@ -10,6 +10,9 @@ import torch
 from rollout.cpu.draws import GREEDY, Draw, draw_tokens
 from rollout.cpu.kernel import Kernel, Rows
 
+LOGIT_ROWS = 96
+"""Most rows whose logits exist at a time, so that they stay in the processor's cache."""
+
 
 class Span(NamedTuple):
     """The new tokens of one sequence."""
@@ -74,6 +77,9 @@ class Passes:
         draws = [draw for span in spans for draw in span.draws]
         # A greedy token gets its log-probability at temperature 1.
         temperatures = [draw.sampling.temperature if draw.sampling.temperature >= GREEDY else 1.0 for draw in draws]
-        # numpy selects the rows, because torch's threads would then spin beside the kernel's.
-        logits = self._head(torch.from_numpy(hidden.numpy()[drawn]), temperatures).float()
-        return draw_tokens(self._library, logits, draws, self._kernel.pool)
+        rows = hidden.numpy()[drawn]  # torch's threads would spin beside the kernel's
+        results = []
+        for part in (slice(first, first + LOGIT_ROWS) for first in range(0, len(draws), LOGIT_ROWS)):
+            logits = self._head(torch.from_numpy(rows[part]), temperatures[part]).float()
+            results.append(draw_tokens(self._library, logits, draws[part], self._kernel.pool))
+        return [token for part, _ in results for token in part], [value for _, part in results for value in part]

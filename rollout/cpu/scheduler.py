@@ -172,8 +172,8 @@ class BranchScheduler:
                 self._running.append(one)
             else:
                 self._suspend(one)
-        if heir is None:
-            self._pool.release(blocks)
+        if heir is None:  # a single completion may be an agent's turn, with which its next prompt begins
+            self._pool.release(blocks, branch.group.prompt_tokens if len(branch.group.seeds) > 1 else None)
 
     def _finish(self, branch: Branch) -> bool:
         """Finishes a branch if its last token ends it."""

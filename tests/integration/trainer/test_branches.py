@@ -157,6 +157,22 @@ def test_every_beginning_is_computed_once(library: ctypes.CDLL) -> None:
     assert sampler.passes == [3], "a later turn reads only the last sampled token and the observation"
 
 
+def test_spent_blocks_and_parts_of_the_logits_save_memory_and_change_no_sample(library, monkeypatch) -> None:
+    def sample(kept: int, rows: int) -> tuple[Groups, int]:
+        monkeypatch.setattr("rollout.cpu.blocks.KEPT_SPENT", kept)
+        monkeypatch.setattr("rollout.cpu.passes.LOGIT_ROWS", rows)
+        sampler = Sampler(library, max_num_seqs=12)
+        groups = sampler.sample(PROMPTS, 6, temperature=1.0, max_tokens=40)
+        sampler.passes.clear()
+        sampler.sample({"again": (*COMMON[:64], 9)}, 2, max_tokens=1)
+        assert sampler.passes == [1], "the blocks of a prompt are not spent"
+        return groups, sampler.scheduler._pool.touched
+
+    (expected, all_blocks), (found, few_blocks) = sample(1000, 1000), sample(2, 5)
+    assert tokens_of(found) == tokens_of(expected)
+    assert few_blocks < 0.7 * all_blocks
+
+
 def test_new_weights_and_aborts_in_flight(library: ctypes.CDLL) -> None:
     sampler = Sampler(library, blocks=24, stop=(), drafts=Guessing([]))
     scheduler = sampler.scheduler
