@@ -1,6 +1,6 @@
 # @package _global_
-# On-policy distillation on two CPU cores in an hour: smollm2_135m_sql_v2 learns from smollm2_360m_sql_grpo. Training
-# questions need no SQL: data.train=FILE data.heldout=FILE (docs/distillation.md).
+# On-policy distillation on two CPU cores in 15 minutes: smollm2_135m_sql_v2 learns from smollm2_360m_sql_grpo.
+# Training questions need no SQL: data.train=FILE data.heldout=FILE (docs/distillation.md).
 defaults:
   - override /data: jsonl
   - override /model: smollm2_135m_sql_v2
@@ -24,6 +24,6 @@ learner:
   frozen_layers: 8
   learning_rate: 5.0e-5
   warmup_steps: 5
-pipeline: {steps: 1000, minutes: 60, prompts_per_step: 16}
+pipeline: {steps: 1000, minutes: 15, prompts_per_step: 16}
 evaluation: {every: 50, tasks: 200, n: 0}
 checkpoint: {every: 50, keep: 2, best: true}

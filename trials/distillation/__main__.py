@@ -98,7 +98,7 @@ def main(arguments: Sequence[str]) -> int:
     parser.add_argument("--spider", type=Path, required=True, help="the folder of `quorum data spider`")
     parser.add_argument("--cosql", type=Path, help="CoSQL's cosql_train.json")
     parser.add_argument("--dev", default="dev_with_database.json", help="the file of Spider's questions to score")
-    parser.add_argument("--minutes", type=float, default=60.0, help="of each training")
+    parser.add_argument("--minutes", type=float, default=15.0, help="of each training")
     parser.add_argument("--seeds", type=int, default=2)
     parser.add_argument("--validation", type=int, default=200, help="questions of an evaluation during a training")
     parser.add_argument("--size", type=int, help="training questions (default: all)")
