@@ -163,6 +163,8 @@ def test_spent_blocks_and_parts_of_the_logits_save_memory_and_change_no_sample(l
         monkeypatch.setattr("rollout.cpu.passes.LOGIT_ROWS", rows)
         sampler = Sampler(library, max_num_seqs=12)
         groups = sampler.sample(PROMPTS, 6, temperature=1.0, max_tokens=40)
+        for token in range(10, 16):  # these use every spent block again
+            sampler.sample({"other": (token,)}, 6, temperature=1.0, max_tokens=40)
         sampler.passes.clear()
         sampler.sample({"again": (*COMMON[:64], 9)}, 2, max_tokens=1)
         assert sampler.passes == [1], "the blocks of a prompt are not spent"
