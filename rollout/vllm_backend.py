@@ -23,6 +23,7 @@ from conf.processor import bfloat16_instructions, multiplies_bfloat16
 from conf.schema.rollout import EngineConfig
 from rollout.collector import Collector
 from rollout.cpu.start import import_vllm, start_quickly
+from rollout.engine_shutdown import ENGINES
 from rollout.errors import EngineStartFailed
 from rollout.port import EngineSpec
 from rollout.preflight import check_memory, check_model_folder
@@ -123,7 +124,7 @@ def build_engine(spec: EngineSpec, collector: Collector) -> Any:
 
         decoder.keep_weights()
     try:
-        engine = part("LLMEngine").from_engine_args(EngineArgs(**engine_arguments(spec)))
+        engine = ENGINES.start(lambda: part("LLMEngine").from_engine_args(EngineArgs(**engine_arguments(spec))))
     except Exception as error:  # vLLM raises a plain Exception when one of its worker processes does not start
         if not parallel and not isinstance(error, ValueError | RuntimeError | OSError | KeyError):
             raise

@@ -192,8 +192,8 @@ class LocalEngine:
             return [done[id] for id in ids]
 
     def close(self) -> None:
-        """Waits for the running call, and drops the engine. vLLM may keep its memory until the process ends: its own
-        shutdown would also break every other engine in this process.
+        """Waits for the running call, and drops the engine. While this process has another engine, vLLM may keep
+        its memory (rollout/engine_shutdown.py).
         """
         with self._turn:
             if self._engine is not None:

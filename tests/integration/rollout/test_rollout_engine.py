@@ -1,9 +1,11 @@
 """Real vLLM engines in real Ray actors: what they sample, how their weights change, what happens when they die."""
 
 import asyncio
+import gc
 import os
 import signal
 import time
+import weakref
 from collections.abc import Coroutine, Iterator, Sequence
 from dataclasses import replace
 from pathlib import Path
@@ -21,6 +23,7 @@ from conf.schema.rollout import RolloutConfig, SamplingConfig
 from conf.schema.stages import ClusterConfig
 from rewards.carriers import Answer, SqlTask
 from rollout.carriers import Group, Prompt
+from rollout.engine import RolloutEngine
 from rollout.environments.protocol import Observation, Text
 from rollout.episodes import Episodes, MultiTurn, ObservationEncoder
 from rollout.errors import EngineStartFailed, ModelFolderMissing, NotEnoughMemory
@@ -428,6 +431,27 @@ def test_adapters_leave_the_weights_in_their_file(runner: asyncio.Runner, tiny_p
         finally:
             await pool.close()
             sender.close()
+
+    run(runner, work())
+
+
+def test_a_dropped_engine_leaves_another_its_process_groups(runner: asyncio.Runner, tiny_policy: Path) -> None:
+    def drop_another(engine: Any) -> bool:
+        from vllm.distributed import model_parallel_is_initialized
+
+        dropped = weakref.ref(RolloutEngine(engine._spec)._engine.engine_core)
+        gc.unfreeze()
+        gc.collect()
+        assert dropped() is None
+        return model_parallel_is_initialized()
+
+    async def work() -> None:
+        pool = await start(tiny_policy, config("float32", prefix_caching=False))
+        try:
+            assert await find_worker().apply.remote(drop_another)
+            assert differences(load(tiny_policy), await ask(pool, "afterwards")).max() <= 1e-4
+        finally:
+            await pool.close()
 
     run(runner, work())
 
