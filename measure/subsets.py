@@ -8,6 +8,7 @@ KIND is one of:
   dev_vote    60 of these 480, also at random
   bird        100 random questions of a BIRD file, in the file's order
   dialogs     four training conversations about each small database; SOURCE is CoSQL's folder
+  arms        all training conversations about databases of up to 40 columns; SOURCE is CoSQL's folder
   small       the questions of a Spider file about databases of up to 15 columns, shuffled, as JSON lines
   turns       random conversations of a CoSQL file, with 100 turns together; none is about wta_1
   triples     134 evenly spaced triples of a file of `quorum data twins`
@@ -31,7 +32,7 @@ from rollout.tasks.published import list_train_files
 from rollout.tasks.records import evenly_spaced
 
 DATABASES, TRIPLES, LINES = 10, 134, 30
-DIALOGS, MOST_COLUMNS = 4, 20
+DIALOGS, MOST_COLUMNS, ARMS_COLUMNS = 4, 20, 40
 TURNS, SMALL_COLUMNS = 100, 15
 DEV_QUESTIONS, VOTE_QUESTIONS, HELDOUT_QUESTIONS = 480, 60, 120
 BIRD_QUESTIONS = 100
@@ -69,12 +70,12 @@ def select_questions(file: Path, *, count: int) -> str:
     return json.dumps([rows[place] for place in sorted(places[:count])])
 
 
-def select_dialogs(root: Path) -> str:
+def select_dialogs(root: Path, *, most_columns: int, per_database: int | None) -> str:
     schemas = json.loads((root / "tables.json").read_bytes())
     dialogs = json.loads((root / "sql_state_tracking/cosql_train.json").read_bytes())
-    small = sorted(schema["db_id"] for schema in schemas if len(schema["column_names"]) <= MOST_COLUMNS)
+    small = sorted(schema["db_id"] for schema in schemas if len(schema["column_names"]) <= most_columns)
     about = ([dialog for dialog in dialogs if dialog["database_id"] == name] for name in small)
-    return json.dumps([dialog for found in about for dialog in found[:DIALOGS]])
+    return json.dumps([dialog for found in about for dialog in found[:per_database]])
 
 
 def select_small(file: Path) -> str:
@@ -127,7 +128,8 @@ KINDS: dict[str, Callable[[Path], str]] = {
     "dev": partial(select_questions, count=DEV_QUESTIONS),
     "dev_vote": partial(select_questions, count=VOTE_QUESTIONS),
     "bird": partial(select_questions, count=BIRD_QUESTIONS),
-    "dialogs": select_dialogs,
+    "dialogs": partial(select_dialogs, most_columns=MOST_COLUMNS, per_database=DIALOGS),
+    "arms": partial(select_dialogs, most_columns=ARMS_COLUMNS, per_database=None),
     "small": select_small,
     "turns": select_turns,
     "triples": select_triples,

@@ -97,6 +97,15 @@ def test_the_first_four_dialogs_of_each_small_database_are_taken(tmp_path):
     assert json.loads(select("dialogs", root)) == [{"database_id": "narrow", "number": number} for number in range(4)]
 
 
+def test_the_arms_get_every_dialog_of_databases_with_up_to_forty_columns(tmp_path):
+    (root := tmp_path / "cosql").joinpath("sql_state_tracking").mkdir(parents=True)
+    schemas = [{"db_id": name, "column_names": [0] * size} for name, size in (("wide", 41), ("narrow", 40))]
+    (root / "tables.json").write_text(json.dumps(schemas))
+    dialogs = [{"database_id": name, "number": number} for number in range(6) for name in ("wide", "narrow")]
+    (root / "sql_state_tracking/cosql_train.json").write_text(json.dumps(dialogs))
+    assert json.loads(select("arms", root)) == dialogs[1::2]
+
+
 def test_whole_conversations_make_a_hundred_turns(tmp_path):
     dialogs = [{"database_id": name, "interaction": [0] * size} for name in ("wta_1", "pets") for size in (1, 3, 7)]
     (tmp_path / "dev.json").write_text(json.dumps(dialogs * 30))
