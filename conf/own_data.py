@@ -58,7 +58,7 @@ def with_implied(overrides: Sequence[str]) -> list[str]:
             implied.append("sft.epochs=null")
     if typed.get("experiment") == "finer_small":
         implied += _hold_out(typed, default_data="demo")
-    # These two cannot have an SFT stage, and the experiment takes them all the same.
+    # With these two, the experiment has an SFT stage only if the user asks for one.
     branches = typed.get("environment.history", "append") != "append"
     if typed.get("experiment") == "agent_4b" and (branches or typed.get("environment.parser", "null") != "null"):
         implied += [] if any(name.startswith(("sft", "data.sft")) for name in typed) else ["sft=none"]

@@ -211,11 +211,6 @@ def _branches_can_be_trained(config: "TrainConfig") -> None:
             f"computed by sequence: choose algo.loss.type={'|'.join(TOKEN_LOSSES)}, and an algo.importance.mode "
             "by token"
         )
-    if config.sft.enabled:
-        raise ValueError(
-            f"environment.history={config.environment.history} has no effect on SFT, whose scripts have no thoughts: "
-            "run `quorum sft` without it, and go on with model=pretrained model.path=RUN sft=none"
-        )
 
 
 def _weights_reach_the_engines(config: "TrainConfig") -> None:

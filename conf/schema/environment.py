@@ -25,7 +25,7 @@ class Episode(Section):
     """The same for a question whose difficulty is expert (null: twice `turns`)."""
     history: Annotated[Literal["append", "branch", "auto"], Needs("prompt.thinking=true", off="append")] = "append"
     """What a turn sees of the earlier ones. append: everything. branch: not their thoughts, as with chat templates that
-    leave them out. An episode is then trained as several rows, each with the context that its turns had. auto:
+    leave them out. SFT and GRPO then train an episode as several rows, each with the context that its turns had. auto:
     branch if the model's chat template leaves them out."""
     parser: Annotated[Word | None, Needs("prompt.template=agent")] = None
     """The parser of vLLM that reads the model's tool calls, such as llama3_json or pythonic (null: our own, for the

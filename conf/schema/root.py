@@ -170,6 +170,11 @@ class TrainConfig(Section):
         return self.model_copy(update={"prompt": self.prompt.model_copy(update={"database": None})})
 
     @property
+    def history(self) -> str:
+        """environment.history, also for a run without an environment."""
+        return "append" if self.environment.type == "none" else self.environment.history
+
+    @property
     def sft_minutes(self) -> float | None:
         """The time after which the SFT stage ends; None: no limit."""
         whole, share = self.pipeline.minutes, 1.0 if self.pipeline.paced else SFT_SHARE

@@ -101,6 +101,8 @@ def hash_without_files(config: TrainConfig, tasks: TaskSet) -> str:
     add(prompt.dump_for_names())
     if prompt.rows and sft.spellings > 1:
         add("rows in each spelling")  # earlier releases taught them in only one
+    if config.history != "append":
+        add(f"history {config.history}")
     add(mix_weights(config.data))
     # A limit that is not set leaves the name as it is without that setting.
     limits = {"minutes": config.sft_minutes, "most_checkpoints": sft.most_checkpoints, "tokens": sft.tokens}

@@ -23,37 +23,15 @@ from rollout.episodes import ObservationEncoder
 from rollout.prompt import ChatTokenizer, PromptTooLong
 from rollout.prompt.dialog import DialogRenderer
 from rollout.prompt.schema import SchemaReader
+from rollout.prompt.thoughts import Thoughts
 from rollout.prompt.tokens import TextEncoder
 from rollout.tasks.carriers import Dropped, DropReason, TaskSet, Trace, WorkedEpisode
 from rollout.tools.calls import BEGIN, END
+from trainer.sft.branches import split_turns
+from trainer.sft.example import Example as Example
 from trainer.sft.plain import single_spaced
 from trainer.sft.spellings import LOWER_STYLES, STYLES, Spellings, dealt
 from trainer.sft.transcripts import NotExact, TranscriptWriter, Written, turn_parts
-
-
-@dataclass(frozen=True, kw_only=True, slots=True)
-class Example:
-    """One sequence: prompt tokens, answer tokens, end token. For an agent, observations and further turns follow."""
-
-    input_ids: tuple[int, ...]
-    prompt_tokens: int
-    """Number of tokens at the start that have no loss."""
-    database: str = ""
-    """The database file of the question. Empty for an agent: its prompts begin with the description of the tools, which
-    all databases can share. Empty too if the prompt has no schema."""
-    spelling: int = 0
-    """How its names are written. Questions with the same database and spelling share a schema."""
-    source: str = ""
-    """The source of the question in a mix."""
-    dialog: str = ""
-    """The conversation of a turn, or the group of an episode."""
-    turns: tuple[tuple[int, int], ...] = ()
-    """[start, end) of the tokens with a loss, as places in `input_ids`. Empty: all tokens behind the prompt."""
-
-    @property
-    def learned(self) -> tuple[tuple[int, int], ...]:
-        """`turns`, also for a plain answer."""
-        return self.turns or ((self.prompt_tokens, len(self.input_ids)),)
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -94,9 +72,11 @@ def build_corpus(
     max_tokens: int,
     spellings: int = 1,
     portion: int = 1,
+    thoughts: Thoughts | None = None,
 ) -> Corpus:
     """One example for each SFT task. A task that does not fit, or cannot be written exactly, is dropped with its
-    reason. `spellings`: sft.spellings. `portion`: questions that share a schema in a step.
+    reason. `spellings`: sft.spellings. `portion`: questions that share a schema in a step. `thoughts` removes the
+    thoughts of an episode's earlier turns.
     """
     # An agent reads the schema of the real database, and a row of messages has its own.
     numbers = {} if tasks.episodes else dealt([task for task in tasks.sft if not task.messages], spellings, portion)
@@ -134,6 +114,8 @@ def build_corpus(
             dialog=task.dialog or (worked.group if worked else ""),
             turns=tuple((turn.start, turn.end) for turn in turns if turn.learned),
         )
+        if thoughts is not None:
+            example = replace(example, branches=tuple(split_turns(example, turns, thoughts)))
         examples.append(example)
     return Corpus(examples=tuple(examples), dropped=tuple(dropped))
 

@@ -21,6 +21,7 @@ from conf.schema.root import TrainConfig
 from records.carried import carried_by_training, write_carried
 from records.heldout import Evaluated
 from rewards.ray_files import fetch_folder, writing_for_driver
+from rollout.prompt.thoughts import thoughts_of
 from rollout.prompt.tokenizer import load_tokenizer
 from rollout.tasks import mix_weights
 from rollout.tasks.carriers import Dropped, TaskSet
@@ -33,6 +34,7 @@ from trainer.learner.state import save_policy
 from trainer.learner.storage import keep_base_narrow, narrow_frozen, widen
 from trainer.model_folder import copy_model
 from trainer.sft.base_model import base_folder
+from trainer.sft.branches import expand_branches
 from trainer.sft.cache import (
     check_writable,
     find_stage_name,
@@ -183,6 +185,7 @@ def train(
     examples cannot share their schemas as sft.packing asks.
     """
     steps = steps_of(examples, config.sft, seed=seed_of(config), weights=mix_weights(config.data))
+    examples, steps = expand_branches(examples, steps)
     # Without a schema, or with one that is cut for each question, there is little to share. A row without padding is
     # still the fastest, so a project about one database is not refused.
     if config.sft.packing == "shared_prefix" and config.prompt.schema_format != "none" and not config.evaluation.lookup:
@@ -232,6 +235,7 @@ def corpus_of(config: TrainConfig, tasks: TaskSet, base: Path) -> Corpus:
         max_tokens=longest,
         spellings=config.sft.spellings,
         portion=portion_size(config.sft),
+        thoughts=thoughts_of(config.history, tokenizer),
     )
     if not corpus.examples:
         first = f": {corpus.dropped[0].detail}" if corpus.dropped else ""
