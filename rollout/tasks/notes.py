@@ -22,6 +22,7 @@ from rewards.sql.declarations import table_key
 from rewards.sql.dialect import Dialect, dialect_of
 from rewards.sql.query import ParseFailure
 from rewards.sql.schema import fold
+from rollout.described import lower_case
 
 SLOTS = ("tables", "columns", "values")
 """The lines whose items are SQL."""
@@ -54,9 +55,10 @@ class Notes:
         return "\n".join(f"{name}: {', '.join(items)}" for name, items in lines.items() if items)
 
 
-def notes_of(task: SqlTask) -> Notes:
+def notes_of(task: SqlTask, *, spaced: bool = False) -> Notes:
     """The notes that fit the first gold query, and the answer that the task shows to the turn before. Those of a query
-    that cannot be parsed are empty. Raises DatabaseUnreadable.
+    that cannot be parsed are empty. `spaced`: names are written as prompt.schema_format=spaced and qualified show
+    them, so that a model can copy them. Raises DatabaseUnreadable.
     """
     if not task.has_gold:
         return Notes()
@@ -70,10 +72,11 @@ def notes_of(task: SqlTask) -> Notes:
     named = {table_key(table, known) for table in tree.find_all(exp.Table)}
     read = dialect.columns_read(task.databases[0], gold) or frozenset()
     tables = [table for key, table in known.items() if key in named]
+    quoted, dot = (lower_case(dialect.quoted), " . ") if spaced else (dialect.quoted, ".")
     return Notes(
-        tables=tuple(dialect.quoted(table.name) for table in tables),
+        tables=tuple(quoted(table.name) for table in tables),
         columns=tuple(
-            f"{dialect.quoted(table.name)}.{dialect.quoted(column.name)}"
+            f"{quoted(table.name)}{dot}{quoted(column.name)}"
             for table in tables
             for column in table.columns
             if (fold(table.name), fold(column.name)) in read

@@ -7,6 +7,7 @@ from dataclasses import replace
 from pathlib import Path
 
 from conf.schema.data import Conversational, Observations, Taught
+from conf.schema.rollout import SPACED
 from conf.schema.root import TrainConfig
 from rewards.carriers import SqlTask
 from rewards.combine import RIGHT
@@ -73,7 +74,8 @@ def _context(tasks: TaskSet, config: TrainConfig) -> TaskSet:
         if wrong != sql:
             again.append(replace(task, id=task.id + AGAIN, earlier=(*task.earlier, (task.question, wrong))))
             traces[again[-1].id] = trace_of(task, tasks)
-    return _noted(replace(tasks, sft=(*tasks.sft, *again), traces=traces), lambda task: notes_of(task).text)
+    extended = replace(tasks, sft=(*tasks.sft, *again), traces=traces)
+    return _noted(extended, lambda task: notes_of(task, spaced=config.prompt.schema_format in SPACED).text)
 
 
 def _told(tasks: TaskSet, tell: Callable[[SqlTask], SqlTask]) -> TaskSet:

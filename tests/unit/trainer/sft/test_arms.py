@@ -1,6 +1,8 @@
 """Ways of teaching follow-up questions: what each shows, what it asks for, and that a leak is marked everywhere."""
 
 import json
+import sqlite3
+from contextlib import closing
 from dataclasses import replace
 from pathlib import Path
 from typing import Any
@@ -115,6 +117,20 @@ def test_the_policy_learns_to_write_notes_before_its_sql(task: SqlTask) -> None:
     found = read_answer(Answer(text=text), context.reward.format)
     assert (found.sql, found.reasoning) == (task.gold_sqls[0], notes_of(task).text)
     assert format_fault(found, context.reward.format) is None
+
+
+@pytest.mark.parametrize(
+    ("schema_format", "notes"),
+    [("compact", "tables: Pet\ncolumns: Pet.PetName"), ("qualified", "tables: pet\ncolumns: pet . petname")],
+)
+def test_notes_spell_names_as_the_prompt_shows_them(task: SqlTask, schema_format: str, notes: str) -> None:
+    with closing(sqlite3.connect(task.databases[0])) as database:
+        database.execute("CREATE TABLE Pet (PetName TEXT)")
+    task = replace(task, gold_sqls=("SELECT petname FROM PET",), earlier=())
+    settings = ["experiment=dialog_context", "data.train=x.jsonl", f"prompt.schema_format={schema_format}"]
+    tasks = taught(TaskSet(sft=(task,), train=(task,), heldout=()), load(TrainConfig, "train", settings))
+    assert trace_of(task, tasks).reasoning == notes
+    assert set(slot_scores(notes, task).values()) == {1}
 
 
 def test_notes_are_scored(tmp_path: Path, serve: Serve) -> None:
