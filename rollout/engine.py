@@ -28,9 +28,7 @@ from rollout.errors import GenerationFailed, RolloutError, WeightUpdateFailed
 from rollout.models.leftovers import check_files_for_vllm
 from rollout.port import EngineSpec, GenerationRequest, SampledGroup, check_length
 from rollout.preflight import check_context, check_model_folder, stop_tokens
-from rollout.tools.calls import BEGIN, END
-from rollout.vllm_backend import (
-    build_engine,
+from rollout.prepared_engine import (
     choose_scheduler,
     keeps_adapters,
     keeps_only_rounded,
@@ -39,9 +37,10 @@ from rollout.vllm_backend import (
     release_memory,
     set_adapters,
     share_weights,
-    speed_up_imports,
     weights_changed,
 )
+from rollout.tools.calls import BEGIN, END
+from rollout.vllm_backend import build_engine, speed_up_imports
 from rollout.weights.handle import NcclHandle, SharedMemoryHandle, SyncReport, WeightHandle, list_changed
 from rollout.weights.shared_memory import SegmentReader
 

@@ -407,7 +407,7 @@ def test_adapters_leave_the_weights_in_their_file(runner: asyncio.Runner, tiny_p
 
     def share(engine: Any) -> None:
         from rollout.cpu import decoder
-        from rollout.vllm_backend import share_weights
+        from rollout.prepared_engine import share_weights
 
         with patch.object(decoder, "SHARED_BYTES", 0):
             share_weights(engine._engine, engine._spec, tmp_path)

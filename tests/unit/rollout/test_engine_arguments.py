@@ -8,9 +8,10 @@ from typing import Any
 import pytest
 
 from conf.schema.rollout import EngineConfig
-from rollout import vllm_backend
+from rollout import prepared_engine, vllm_backend
 from rollout.port import EngineSpec
-from rollout.vllm_backend import SHARED_PROMPTS, SMALL_POLICY, _describe_processor, _fuses, engine_arguments
+from rollout.prepared_engine import _describe_processor
+from rollout.vllm_backend import SHARED_PROMPTS, SMALL_POLICY, engine_arguments, fuses
 
 SPEC = EngineSpec(model="m", engine=EngineConfig(), max_model_len=128, seed=0, accelerator="gpu", weight_transfer="ipc")
 
@@ -88,12 +89,12 @@ def test_which_engines_get_the_kernel(
 ) -> None:
     monkeypatch.setattr(vllm_backend, "bfloat16_instructions", lambda: instructions)
     spec = on_cpu(tmp_path, **settings)
-    assert _fuses(spec) is expected
-    assert not _fuses(replace(spec, accelerator="gpu"))
+    assert fuses(spec) is expected
+    assert not fuses(replace(spec, accelerator="gpu"))
 
 
 def test_missing_instructions_are_named_where_they_cost_time(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(vllm_backend, "multiplies_bfloat16", lambda: False)
+    monkeypatch.setattr(prepared_engine, "multiplies_bfloat16", lambda: False)
     monkeypatch.setattr(vllm_backend, "bfloat16_instructions", tuple)
     assert _describe_processor(on_cpu(tmp_path)) is None
     assert _describe_processor(on_cpu(tmp_path, dtype="bfloat16")) is None  # the kernel widens the weights
@@ -101,5 +102,5 @@ def test_missing_instructions_are_named_where_they_cost_time(tmp_path: Path, mon
     assert "dtype=auto chooses float32" in str(_describe_processor(emulated))
     large = on_cpu(tmp_path, size=SMALL_POLICY + 1)
     assert "neither AVX512-BF16 nor AMX: the engines compute in float32" in str(_describe_processor(large))
-    monkeypatch.setattr(vllm_backend, "multiplies_bfloat16", lambda: True)
+    monkeypatch.setattr(prepared_engine, "multiplies_bfloat16", lambda: True)
     assert _describe_processor(large) is None

@@ -22,7 +22,7 @@ from conf.schema.root import TrainConfig
 from conf.schema.stages import ClusterConfig
 from operate import serve
 from records.identity import Identity
-from rollout import vllm_backend, vllm_parts
+from rollout import prepared_engine, vllm_backend, vllm_parts
 from rollout.errors import EngineStartFailed, ModelFolderMissing
 from rollout.launch import ray_workers, worker_options
 from rollout.models.shared import shared_copy
@@ -180,12 +180,12 @@ def test_with_another_release_an_engine_on_a_cpu_is_left_as_it_is_and_says_so(tm
         accelerator="cpu",
         weight_transfer="shared_memory",
     )
-    (note,) = vllm_backend.prepare_engine(untouchable, spec)
+    (note,) = prepared_engine.prepare_engine(untouchable, spec)
     assert "need vLLM 0.32, and 0.35.0 is installed" in note
-    vllm_backend.weights_changed(untouchable, spec, ["a"])
+    prepared_engine.weights_changed(untouchable, spec, ["a"])
     assert not vllm_backend.can_fuse(settings, tmp_path)
     assert not {"kv_transfer_config", "worker_cls"} & vllm_backend.engine_arguments(spec).keys()
-    assert vllm_backend.prepare_engine(untouchable, replace(spec, accelerator="gpu")) == ()
+    assert prepared_engine.prepare_engine(untouchable, replace(spec, accelerator="gpu")) == ()
 
 
 def test_a_worker_process_of_vllm_appends_its_errors_to_the_engines_log(tmp_path):
