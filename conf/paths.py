@@ -27,6 +27,8 @@ _PATHS = {Kind.PATH, Kind.MODEL}
 _CACHES = "runs/.cache/"
 """Where the defaults keep SFT stages and demo databases."""
 _FILE_URL = re.compile(r"(sqlite3?|duckdb)(\+\w+)?:///(?P<path>[^?]+)(\?.*)?", re.IGNORECASE)
+MODELS = ("model.path", "algo.teacher")
+"""The settings that may name a run or a checkpoint."""
 HERE = "${here}"
 """In a user's YAML file, the folder of that file."""
 

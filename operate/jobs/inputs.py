@@ -15,7 +15,7 @@ from benchmarks.dialog.questions import load_dialogs
 from benchmarks.questions import load_jsonl
 from conf.buckets import key_of
 from conf.errors import ConfigError
-from conf.paths import absolute, change_paths, path_lists, path_settings, split_checkpoint
+from conf.paths import MODELS, absolute, change_paths, path_lists, path_settings, split_checkpoint
 from conf.schema.benchmark import BenchmarkConfig, DialogBenchmark, JsonlBenchmark
 from conf.schema.question_sets import DialogLines
 from conf.schema.root import TrainConfig
@@ -33,8 +33,6 @@ from rollout.tasks import load_tasks
 JobConfig = TrainConfig | BenchmarkConfig
 Paths = dict[str, str | tuple[str, ...]]
 """Settings with their new values."""
-MODELS = ("model.path", "algo.teacher")
-"""The settings that may name a run or a checkpoint."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)

@@ -8,9 +8,9 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from conf.errors import ConfigError
-from conf.paths import absolute, path_settings, split_checkpoint
+from conf.paths import MODELS, absolute, path_settings, split_checkpoint
 from conf.web.run_address import names_run, parse_run_address
-from operate.jobs.inputs import MODELS, JobConfig, Paths, gather_inputs
+from operate.jobs.inputs import JobConfig, Paths, gather_inputs
 from operate.jobs.service_client import ServiceClient
 from records.project_paths import find_project
 

@@ -27,7 +27,8 @@ from records.bucket.addresses import open_run
 from records.bucket.reading import NotCopied, copy_index, copy_run, describe_absent
 from records.dependents import list_dependents
 from records.digests import digest_of
-from records.index.collect import collect, garbage
+from records.index.collect import checkpoints, collect, garbage
+from records.index.job_models import is_job_model, list_job_models
 from records.index.own_row import digest_newest
 from records.index.ranking import ranking
 from records.index.stages import StageCollector, UnusedStage
@@ -193,9 +194,12 @@ def _tell_stages(stages: Sequence[UnusedStage]) -> None:
 
 def _gc(index: RunIndex, arguments: argparse.Namespace) -> str:
     rows = index.rows()
-    found = garbage(rows, [checkpoint for row in rows for checkpoint in list_kept(Path(row.folder))])
+    runs, models = [Path(row.folder) for row in rows], list_job_models(index.path)
+    spared = [checkpoint for run in runs for checkpoint in list_kept(run)]
+    spared += [folder.resolve() for run in runs for folder in checkpoints(run) if is_job_model(folder, models)]
+    found = garbage(rows, spared)
     collector = StageCollector(rows, index.path.parent)
-    unused = collector.find()
+    unused = [stage for stage in collector.find() if not any(is_job_model(folder, models) for folder in stage.sizes)]
     stages = [stage for stage in unused if arguments.stages and not stage.doubt]
     _tell_stages([stage for stage in unused if stage not in stages])
     if not found.folders and not found.rows and not stages:

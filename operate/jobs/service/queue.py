@@ -16,14 +16,13 @@ from conf.web.run_address import make_plain
 from operate.jobs.resuming import is_continued
 from operate.jobs.service.job_files import JobFiles, locate_results
 from operate.jobs.service.messages import Order, Submission
-from operate.jobs.service.store import FILE, JobRecord, JobStore, Outcome
+from operate.jobs.service.store import JobRecord, JobStore, Outcome
 from operate.jobs.service.uploads import INPUTS, MAX_UPLOAD_BYTES, Uploads
+from records.index.job_models import JOBS, OWN_FILES
 from records.index.register import record_stopped
 from records.run_folder import has_rows
 
 logger = logging.getLogger(__name__)
-
-OWN_FILES = ".service"
 
 
 class JobRefused(QuorumError):
@@ -36,7 +35,7 @@ class JobQueue:
     def __init__(self, folder: Path, *, max_upload_bytes: int = MAX_UPLOAD_BYTES) -> None:
         self.folder = folder
         self.uploads = Uploads(folder / OWN_FILES / "uploads", folder / INPUTS, max_bytes=max_upload_bytes)
-        self.store = JobStore(folder / FILE)
+        self.store = JobStore(folder / JOBS)
 
     def open_files(self, job: JobRecord) -> JobFiles:
         return JobFiles(self.folder / OWN_FILES / "jobs", job)

@@ -18,7 +18,8 @@ from conf.web.cluster_token import read_token
 from operate.jobs.service.app import build_app
 from operate.jobs.service.attempts import Cluster
 from operate.jobs.service.dispatcher import Dispatcher
-from operate.jobs.service.queue import OWN_FILES, JobQueue
+from operate.jobs.service.queue import JobQueue
+from records.index.job_models import OWN_FILES
 
 LAST_REPLIES_S = 5
 """How long a service that is stopped goes on with the requests under way. Clients repeat the others."""

@@ -11,7 +11,6 @@ from conf.errors import QuorumError, first_line
 from operate.jobs.progress import Progress
 from operate.jobs.service.messages import Submission
 
-FILE = "jobs.db"
 FORMAT = 1
 Outcome = Literal["SUCCEEDED", "FAILED", "STOPPED"]
 

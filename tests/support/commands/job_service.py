@@ -12,9 +12,10 @@ import httpx
 from operate.jobs.client import SERVICE_JOB, JobInfo, JobsUnavailable, JobUnknown
 from operate.jobs.service.dispatcher import RAY_EVERY_S, Dispatcher
 from operate.jobs.service.messages import Submission
-from operate.jobs.service.queue import OWN_FILES, JobQueue
+from operate.jobs.service.queue import JobQueue
 from operate.jobs.service.server import TrainerService
 from operate.jobs.service.views import Views
+from records.index.job_models import OWN_FILES
 from records.job_driver import BEGUN, LOG, SUCCEEDED
 from rollout.turns import REPLY, REQUEST, TURN_FOLDER, Reply, Request, read_letter, write_letter
 

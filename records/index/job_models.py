@@ -1,0 +1,54 @@
+"""Finds the models that the unfinished jobs of a trainer service name, so that `quorum runs gc` keeps them.
+
+A waiting job has no run folder yet and a benchmark never has one, so neither marks its checkpoint or SFT stage.
+"""
+
+import sqlite3
+from collections.abc import Iterable
+from contextlib import closing
+from pathlib import Path
+
+from conf.errors import QuorumError, first_line
+from conf.paths import MODELS, split_checkpoint
+
+JOBS = "jobs.db"
+OWN_FILES = ".service"
+"""Both lie in the folder of a trainer service. operate/jobs/service/store.py writes the first."""
+_ARGUMENTS = """
+    SELECT argument.value
+    FROM jobs, json_each(record, '$.submission.arguments') AS argument
+    WHERE json_extract(record, '$.outcome') IS NULL
+"""
+
+
+def list_job_models(index: Path) -> list[Path]:
+    """Returns no folder unless the run index lies in a service's folder. For RUN@STEP, it returns the whole run.
+    Raises QuorumError.
+    """
+    service = next((folder for folder in index.resolve().parents if (folder / OWN_FILES).is_dir()), None)
+    if service is None or not (service / JOBS).exists():
+        return []
+    from conf.compose import parse_override  # Hydra is slow to import
+
+    models = []
+    for argument in _read_arguments(service / JOBS):
+        setting = parse_override(argument)
+        if setting is not None and setting.key_or_group in MODELS:
+            folder, _ = split_checkpoint(Path(str(setting.value())))
+            models.append(folder.resolve())
+    return models
+
+
+def is_job_model(folder: Path, models: Iterable[Path]) -> bool:
+    """Whether the folder is one of the models, holds one, or is a part of one."""
+    folder = folder.resolve()
+    return any(folder.is_relative_to(model) or model.is_relative_to(folder) for model in models)
+
+
+def _read_arguments(file: Path) -> list[str]:
+    try:
+        with closing(sqlite3.connect(f"{file.as_uri()}?mode=ro", uri=True)) as connection:
+            return [argument for (argument,) in connection.execute(_ARGUMENTS)]
+    except sqlite3.Error as error:
+        reason = first_line(error, otherwise="it is damaged")
+        raise QuorumError(f"nothing was deleted, because the jobs in {file} cannot be read: {reason}") from error
