@@ -8,7 +8,7 @@ import json
 from collections.abc import Iterable, Mapping
 from dataclasses import asdict, dataclass, field
 from pathlib import Path
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Literal
 
 from pydantic import TypeAdapter, ValidationError
 
@@ -22,6 +22,17 @@ if TYPE_CHECKING:
 METRICS = "metrics.jsonl"
 HELDOUT = "heldout.jsonl"
 SFT_HELDOUT = "sft_heldout.jsonl"
+Method = Literal["GRPO", "distillation"]
+
+
+def name_method(teacher: str | None) -> Method:
+    """What users read for the stage after SFT, given algo.teacher. A teacher's gain must not pass for that of GRPO."""
+    return "GRPO" if teacher is None else "distillation"
+
+
+def capitalise(name: str) -> str:
+    """`str.capitalize` would write Grpo."""
+    return name[:1].upper() + name[1:]
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -157,7 +168,9 @@ class HeldoutHistory:
         scores = [row.accuracy for row in self.comparable]
         return len(scores) - 1 - scores.index(max(scores)) if scores else 0
 
-    def conclusion(self, step: int, databases: Mapping[str, str], steps: int | None = None) -> str | None:
+    def conclusion(
+        self, step: int, databases: Mapping[str, str], steps: int | None = None, method: Method = "GRPO"
+    ) -> str | None:
         """One sentence that compares the kept checkpoint, of `step`, with the policy before the first step, question by
         question. None if one of them was not evaluated. `steps`: all that the run made.
 
@@ -169,28 +182,29 @@ class HeldoutHistory:
         by_step = {row.step: row.verdicts for row in self._select_series(step)}
         if step in by_step and 0 in self.steps and 0 not in by_step:
             return (
-                "What GRPO added was not measured, because the model before it was evaluated on other questions or "
-                f"under other settings; the run's model is that of step {step}."
+                f"What {method} added was not measured, because the model before it was evaluated on other questions "
+                f"or under other settings; the run's model is that of step {step}."
             )
         before, after = by_step.get(0, {}), by_step.get(step, {})
         both = [name for name in before if name in after]
         if not both:
             return None
+        subject = capitalise(method)
         if list(by_step) == [0] and steps == 0:
-            return "GRPO made no step, and so added nothing."
+            return f"{subject} made no step, and so added nothing."
         first, last = (100 * sum(verdicts[name] for name in both) / len(both) for verdicts in (before, after))
         start, kept = f"{first:.1f} % of {len(both)} validation questions", f"the run's model is that of step {step}"
         if last <= first:
             kept = f"{kept}, which is as good" if step else "the run's model is that one"
-            return f"GRPO added nothing: no checkpoint beats the model before it, with {start}; {kept}."
+            return f"{subject} added nothing: no checkpoint beats the model before it, with {start}; {kept}."
         differences = [float(after[name]) - before[name] for name in both]
         gain, low, high = clustered_difference(differences, [databases.get(name, "") for name in both])
         interval = f"95 % interval {100 * low:.1f} to {100 * high:.1f}"
         found = f"{100 * gain:.1f} points ({interval}), from {start} to {last:.1f} %"
         chosen = f"{kept}, the best of {len(by_step)} evaluations"
         if low > 0:
-            return f"GRPO added {found}; {chosen}."
-        return f"GRPO added nothing that chance could not explain: {found}; {chosen}."
+            return f"{subject} added {found}; {chosen}."
+        return f"{subject} added nothing that chance could not explain: {found}; {chosen}."
 
     def _select_series(self, step: int) -> list[Evaluated]:
         unmarked = series_of({})

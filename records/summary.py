@@ -67,7 +67,7 @@ class RunSummary:
     versions: dict[str, str]
     """Versions of the engines, of Python and of SQLite."""
     conclusion: str | None = None
-    """With checkpoint.best: one sentence on what GRPO added."""
+    """With checkpoint.best: one sentence on what GRPO or distillation added."""
 
     def as_json(self) -> dict[str, Any]:
         return asdict(self)

@@ -7,6 +7,7 @@ checkpoint on the same questions, so a card says among how many it was chosen.
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 
+from records.heldout import capitalise
 from records.report.chart import MAX_POINTS, Chart, Drawn, Mark, Series, draw, number, ticks
 from records.report.course import Course, Score, compare_scores, split_scores
 from records.statistics.intervals import Interval
@@ -91,7 +92,8 @@ def model_cards(course: Course, imitation: str = "") -> tuple[ModelCard, ...]:
         has_changed = scores[0] is not course.grpo[0]
         if has_changed:
             start = None
-        card = _stage_card("GRPO", scores, course.grpo_kept, start, "the model before GRPO")
+        method = course.grpo_kept.stage
+        card = _stage_card(capitalise(method), scores, course.grpo_kept, start, f"the model before {method}")
         if card and has_changed:
             card = replace(card, note=f"{card.note} Not comparable with the start: other questions or settings.")
         if card and start and course.sft_kept and start.accuracy != course.sft_kept.accuracy:

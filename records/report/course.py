@@ -5,11 +5,11 @@ from dataclasses import dataclass
 from typing import Any, Literal
 
 from records.comparable import Series, series_of
-from records.heldout import Evaluated
+from records.heldout import Evaluated, Method
 from records.statistics.intervals import Interval, clustered_difference, gap_interval, share_interval
 
 Rows = Sequence[Mapping[str, Any]]
-Stage = Literal["SFT", "GRPO"]
+Stage = Literal["SFT"] | Method
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -65,7 +65,7 @@ def scores_of(stage: Stage, rows: Rows, answers: Sequence[Evaluated]) -> tuple[S
             accuracy=row["eval/greedy_ex"],
             count=int(row.get("eval/scored") or 0) or None,
             answers=by_step.get(step),
-            series=series_of(row) if stage == "GRPO" else (),
+            series=() if stage == "SFT" else series_of(row),
         )
         for step, row in sorted(evaluated.items())
     )

@@ -10,7 +10,7 @@ from records.checkpoint import step_of
 from records.damage import KINDS as DAMAGE
 from records.events import EVENTS
 from records.files import Json, read_rows, write_atomically
-from records.heldout import HELDOUT, SFT_HELDOUT, read_evaluations
+from records.heldout import HELDOUT, SFT_HELDOUT, Method, name_method, read_evaluations
 from records.index.collect import best_checkpoint
 from records.notices import KINDS, describe_later_gain
 from records.report.accuracy import ModelCard, accuracy_chart, model_cards
@@ -221,7 +221,7 @@ def _course(path: Path, sft_rows: list[Json], rows: list[Json], config: dict[str
     """The evaluations of both stages. `rows` are those of GRPO. Raises RecordsDamaged."""
     saved = dict(flat(config))
     sft = scores_of("SFT", sft_rows, read_evaluations(path / SFT_HELDOUT))
-    grpo = scores_of("GRPO", rows, read_evaluations(path / HELDOUT))
+    grpo = scores_of(name_method(saved.get("algo.teacher")), rows, read_evaluations(path / HELDOUT))
     # Those who are given the folder take its best checkpoint. A running one may not have saved its evaluation yet.
     chosen = None if running else best_checkpoint(path)
     if chosen is not None:
@@ -308,10 +308,14 @@ def write_curve(run_dir: Path) -> Path | None:
     if not charts:
         path.unlink(missing_ok=True)  # a run that began again has lost the steps that it shows
         return None
-    title = f"{run_dir.resolve().name}: {rows[-1]['step']} steps of GRPO"
+    title = f"{run_dir.resolve().name}: {rows[-1]['step']} steps of {_read_method(run_dir)}"
     facts = _join_facts(_facts(_config(run_dir)[0], sft_alone=False))
     write_atomically(path, picture(charts, title=title, note=facts, columns=len(charts)))
     return path
+
+
+def _read_method(run_dir: Path) -> Method:
+    return name_method(dict(flat(_config(run_dir)[0])).get("algo.teacher"))
 
 
 def _join_facts(facts: tuple[tuple[str, str], ...]) -> str:
@@ -327,5 +331,6 @@ def write_picture(run_dir: Path, file: Path) -> None:
         raise RunFolderError(f"{run_dir} has neither an accuracy nor a reward yet: there is nothing to draw")
     facts = _join_facts(run.facts)
     both = run.sft_rows and not run.in_sft
-    steps = f"{run.sft_rows[-1]['step']} steps of SFT, then {run.step} of GRPO" if both else f"{run.step} steps"
+    method = _read_method(run_dir)
+    steps = f"{run.sft_rows[-1]['step']} steps of SFT, then {run.step} of {method}" if both else f"{run.step} steps"
     write_atomically(file, picture(charts, title=f"{run.name}: {steps}", note=facts, columns=len(charts)))

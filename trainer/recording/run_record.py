@@ -17,7 +17,7 @@ from conf.schema.root import TrainConfig
 from conf.terminal import visible
 from records.checkpoint import Checkpoint, step_of
 from records.files import Json, RecordsDamaged, read_rows
-from records.heldout import HeldoutHistory, read_answers
+from records.heldout import HeldoutHistory, name_method, read_answers
 from records.identity import Identity
 from records.index.collect import best_checkpoint, checkpoints
 from records.index.register import Registration
@@ -239,8 +239,8 @@ class RunRecord:
         """Raises RecordsDamaged."""
         path = self._folder.path
         best = best_checkpoint(path)
-        stage = "SFT" if any("sft/steps" in row for row in rows) else "GRPO"
-        base_rows = [row for row in sft_rows if row["step"] == 0 and stage == "GRPO"]
+        stage = "SFT" if any("sft/steps" in row for row in rows) else name_method(self._config.algo.teacher)
+        base_rows = [row for row in sft_rows if row["step"] == 0 and stage != "SFT"]
         for line in describe_result(base_rows, None, stage="SFT"):
             logger.info(line)
         for line in describe_result(rows, step_of(best) if best else None, stage=stage):
@@ -267,7 +267,8 @@ class RunRecord:
         best = best_checkpoint(self._folder.path) if self._config.checkpoint.best else None
         if best is None:
             return None
-        added = HeldoutHistory(self._folder.path).conclusion(step_of(best), self._databases, steps)
+        method = name_method(self._config.algo.teacher)
+        added = HeldoutHistory(self._folder.path).conclusion(step_of(best), self._databases, steps, method)
         weighed = read_weighed(self._folder.path).get(step_of(best))
         if weighed is not None and weighed.sureness:
             logger.info(weighed.sureness)

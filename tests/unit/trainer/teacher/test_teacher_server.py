@@ -11,6 +11,8 @@ from conf.errors import QuorumError
 from conf.load import load
 from conf.schema.root import TrainConfig
 from records.files import read_rows
+from records.report.run_page import view
+from records.run_folder import read_summary
 from rewards.carriers import Answer
 from rewards.client import RewardClient
 from rewards.sql.executor import ExecutorPool
@@ -131,6 +133,16 @@ def test_questions_without_an_answer_and_equal_rewards_teach_through_an_outage(t
     server.name = "other"
     with pytest.raises(QuorumError, match="the teacher was the server's model large when the run began"):
         train(*settings, "pipeline.steps=4")
+
+
+def test_the_result_of_a_run_with_a_teacher_is_not_called_that_of_grpo(tmp_path, server, train, capsys):
+    questions = write_questions(tmp_path, labelled=4, unlabelled=0)
+    train(*questions, f"algo.teacher={server.address}", "checkpoint.best=true")
+    assert "0.0 % before distillation" in capsys.readouterr().out
+    run = tmp_path / "runs" / "run"
+    assert read_summary(run)["conclusion"].startswith("Distillation added nothing: no checkpoint beats")
+    assert [card.label for card in view(run).models] == ["Base model", "Distillation"]
+    assert "2 steps of distillation" in (run / "curve.svg").read_text()
 
 
 @pytest.mark.parametrize("failures", [[400], [503] * 99])
