@@ -16,9 +16,11 @@ from conf.web.service_connection import ServiceConnection, ServiceUnavailable
 from operate.jobs import __main__ as jobs_command
 from operate.jobs import command as submit_command
 from quorum.jobs import Job, JobNotFinished
+from records.index.job_models import list_job_models
 from rollout.tasks import load_tasks
 from tests.support.commands.job_service import serve_jobs
 from tests.support.databases.dogs import write_dogs
+from tests.support.models.teachers import write_model
 
 OWN = ("experiment=quickstart", "data=jsonl", "data.train=questions/train.jsonl", "run.name=mine")
 
@@ -201,3 +203,10 @@ def test_a_program_needs_force_for_a_colleagues_job(served):
     with pytest.raises(quorum.QuorumError, match="a job of second"):
         job.stop()
     assert job.stop(force=True).state == "stopped"
+
+
+def test_gc_learns_of_a_model_that_only_the_yaml_file_of_a_job_names(served, run):
+    stage = write_model(served.folder / "runs" / ".cache" / "sft" / ("a" * 20), seed=0)
+    Path("job.yaml").write_text(f"model: {{path: {stage}}}\n")
+    run("submit", *OWN, "model=pretrained", "config=job.yaml")
+    assert set(list_job_models(served.folder / "runs" / "index.db")) == {stage}
