@@ -20,9 +20,10 @@ from conf.schema.benchmark import BenchmarkConfig
 from conf.schema.learner import PretrainedModel
 from conf.shipped import is_shipped
 from conf.terminal import say
-from records.carried import Carried, read_carried
+from records.carried import read_carried
 from records.reading import adopt_reading
 from rollout.errors import RolloutError
+from selection.carried import Carried
 from selection.lookup import Lookup, read_lookup
 
 Config = TypeVar("Config", bound=BenchmarkConfig | AgentBenchmark)

@@ -10,7 +10,6 @@ from pathlib import Path
 
 from benchmarks.carriers import BenchmarkError, Prediction, QuestionSet
 from benchmarks.pairing import Line, line_predictions
-from benchmarks.pairing_by_text import QUOTED as QUOTED
 from benchmarks.pairing_by_text import Entry, find_column, fold_text, pair_numbered, pair_unnumbered
 from benchmarks.rated import read_rating
 from conf.errors import DataError

@@ -11,12 +11,14 @@ from pathlib import Path
 from types import MappingProxyType
 
 from conf.about import about, wrapped
-from conf.argument_values import LARGEST_FACTOR as LARGEST_FACTOR
-from conf.argument_values import LONGEST_DAYS as LONGEST_DAYS
-from conf.argument_values import LONGEST_TIMEOUT_S as LONGEST_TIMEOUT_S
-from conf.argument_values import read_factor, read_gib, read_minutes, read_path, read_version
-from conf.asking_arguments import LOOPBACK as LOOPBACK
-from conf.asking_arguments import add_ask, add_chat, add_checkpoint, add_columns, add_mcp, add_serve
+from conf.argument_values import (
+    read_factor,
+    read_gib,
+    read_minutes,
+    read_path,
+    read_version,
+)
+from conf.asking_arguments import LOOPBACK, add_ask, add_chat, add_checkpoint, add_columns, add_mcp, add_serve
 
 
 def parser(module: str) -> ArgumentParser:

@@ -19,10 +19,9 @@ from typing import get_args
 from conf.errors import ConfigError
 from conf.explain import fields_at
 from conf.load import Config, load
-from conf.own_values import Option, OwnFiles, Setting, find_option, with_ending
-from conf.paths import HERE as HERE
+from conf.own_values import NAME, Option, OwnFiles, Setting, find_option, with_ending
 from conf.schema.base import Section
-from conf.settings_file import NAME, settings
+from conf.settings_file import settings
 
 FOLDER_FLAGS = ("--config-dir", "-cd", "--config-path", "-cp")
 NAME_FLAGS = ("--config-name", "-cn")

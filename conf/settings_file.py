@@ -8,9 +8,7 @@ from typing import Any
 from hydra.core.override_parser.types import Quote, QuotedString
 
 from conf.load import quoted
-from conf.own_values import NAME as NAME
-from conf.own_values import Spelled
-from conf.own_values import read_yaml as read_yaml
+from conf.own_values import NAME, Spelled, read_yaml
 
 
 def expanded(arguments: Sequence[str], *, lists: Collection[str]) -> list[str]:

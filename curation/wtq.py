@@ -26,9 +26,6 @@ from conf.schema.questions import WtqConfig
 from conf.terminal import visible
 from curation.folders import fill_folder, write_lines
 from rollout.tasks.wtq.files import DEV, TRAIN, Cells, read_questions, read_tsv, table_file, unescape
-from rollout.tasks.wtq.files import HEADER as HEADER
-from rollout.tasks.wtq.tables import name_columns as name_columns  # programs import these from here
-from rollout.tasks.wtq.tables import type_column as type_column
 from rollout.tasks.wtq.tables import write_table
 
 

@@ -29,7 +29,7 @@ from conf.output import new_file, replace_text
 from conf.processes import ROOT
 from conf.terminal import aligned, tell_errors
 from records.files import read_rows
-from records.run_folder import METRICS
+from records.heldout import METRICS
 
 TIMEOUT_S = 7200.0
 RECIPE = ("experiment=smollm2_spider", "data.train_file=train_rows.json")

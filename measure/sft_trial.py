@@ -32,16 +32,17 @@ from rewards.sql.executor import ExecutorPool
 from rollout.processor import training_environment
 from rollout.tasks import TaskSet
 from rollout.tasks.records import evenly_spaced
-from trainer.data import check_heldout, checked, plain_answers
+from trainer.data import check_heldout, checked
 from trainer.sft.arms import teach_answer
 from trainer.sft.corpus import trace_of
+from trainer.sft.plain_answers import plain_answers
 from trainer.start.inputs import load_inputs, located, with_selector
 from trainer.start.learned_database import with_database
 
 # Only the trial's own process imports torch: the command would spend as long on it again.
 if TYPE_CHECKING:
     from trainer.learner.policy import Policy
-    from trainer.sft.corpus import Example
+    from trainer.sft.example import Example
 
 
 def answer_nats(policy: "Policy", examples: Sequence["Example"], config: TrainConfig) -> list[float]:

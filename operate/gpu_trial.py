@@ -169,7 +169,7 @@ def failed_part(error: BaseException) -> str:
     from rewards.ray_start import RayUnavailable
     from rollout.errors import EngineStartFailed, RolloutError, StartTimeout, WeightUpdateFailed, WorkerNotStarted
     from trainer.learner.spec import LearnerError, WrongWeights
-    from trainer.sft.task import SftLost
+    from trainer.sft.ranks import SftLost
 
     parts: dict[str, tuple[type[Exception], ...]] = {
         "the installation": (InstallationBroken,),

@@ -40,17 +40,19 @@ from conf.terminal import say, tell_errors
 from conf.web.access import Access
 from conf.web.address import authority, check_port, reserve_port
 from operate.ask.asker import check_single_turn
-from operate.ask.databases import name_databases as name_databases
+from operate.ask.databases import name_databases
 from operate.ask.engine import needs_vllm
 from operate.ask.model import AskedModel, choose_source, open_named
 from operate.ask.project import find_named_project
 from operate.ask.served import KEY
-from operate.serve_options import FILE as FILE
-from operate.serve_options import OWN as OWN
-from operate.serve_options import UNGUARDED as UNGUARDED
-from operate.serve_options import ServeRefused, access, check_options, served_name, sets_only_keys, split
-from operate.serve_options import check_host as check_host
-from operate.serve_options import keys as keys
+from operate.serve_options import (
+    ServeRefused,
+    access,
+    check_options,
+    served_name,
+    sets_only_keys,
+    split,
+)
 from records.reading import adopt_reading
 from rollout.models.leftovers import check_files_for_vllm
 from rollout.vllm_parts import cpu_misfit

@@ -23,7 +23,7 @@ from rollout.semantic.language import show_query
 from rollout.tasks.builder import load_tasks
 from trainer.learner.fused import fuse
 from trainer.learner.policy import Policy, load_model, quiet_transformers
-from trainer.sft.corpus import Example
+from trainer.sft.example import Example
 from trainer.sft.packing import packed
 
 Factors = dict[str, tuple[torch.Tensor, torch.Tensor]]

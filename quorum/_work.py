@@ -26,10 +26,11 @@ from conf.errors import ConfigError, QuorumError, Terminated
 from conf.events import Lines, listening
 from conf.explain import explain_validation, nearest
 from conf.own_files import CommandLine, read_command_line
+from conf.own_values import NAME
 from conf.passwords import without_passwords
 from conf.paths import absolute
 from conf.schema.root import TrainConfig
-from conf.settings_file import NAME, settings
+from conf.settings_file import settings
 from conf.terminal import say
 from conf.verbs import VERBS, schema_of
 from quorum._answering import Answering

@@ -7,7 +7,7 @@ from decimal import Decimal
 from pathlib import Path
 from typing import Literal, Self, TypeAlias
 
-from conf.arguments import LONGEST_TIMEOUT_S
+from conf.argument_values import LONGEST_TIMEOUT_S
 from conf.errors import ConfigError
 from conf.server_address import SERVERS, refuse_server_address
 from conf.shipped import PAIR

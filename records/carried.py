@@ -18,8 +18,7 @@ from records.files import RecordsDamaged, write_atomically
 from records.run_folder import CHECKPOINTS, CONFIG, read_run_reading
 from records.run_settings import RunSettings, read_settings
 from rollout.prompt.template_files import write_trained_templates
-from selection.carried import RULES_VERSION
-from selection.carried import Carried as Carried
+from selection.carried import RULES_VERSION, Carried
 from selection.weighing import CANDIDATES, SIGNALS, start_weights
 
 CARRIED = "quorum.json"

@@ -10,7 +10,7 @@ from conf.options import FOLDER
 from conf.paths import split_checkpoint
 from conf.schema.learner import PretrainedModel
 from conf.shipped import is_shipped
-from records.carried import CARRIED, Carried
+from records.carried import CARRIED
 from records.checkpoint import MANIFEST, check_whole
 from records.digests import weights_digest
 from records.merged import check_effect, describe_once, extract_once, merge_once
@@ -24,6 +24,7 @@ from rollout.models.lora_folder import AdapterUnfit, is_adapter
 from rollout.models.starter import apply_starter, is_applied, read_about
 from rollout.models.text_model import has_text_model
 from rollout.models.trainer_output import choose_inner_adapter, refuse_only_checkpoints
+from selection.carried import Carried
 
 
 def model_folder(model: PretrainedModel, files: Patterns = None) -> Path:

@@ -28,8 +28,7 @@ from conf.moved import moved
 from conf.reading import EARLIER_READING, READING, Reading
 from records.events import EVENTS, EventFile
 from records.files import Json, RecordsDamaged, RowWriter, read_rows, rewind, write_atomically
-from records.heldout import METRICS as METRICS
-from records.heldout import SFT_HELDOUT
+from records.heldout import METRICS, SFT_HELDOUT
 from records.identity import FILE as IDENTITY
 from records.identity import Identity
 from records.metrics import Row

@@ -10,8 +10,9 @@ from records.bucket.addresses import open_run
 from records.bucket.reading import copy_policy, copy_run
 from records.checkpoint import check_newest, check_whole, step_of
 from records.files import Json, RecordsDamaged, read_rows
+from records.heldout import METRICS
 from records.index.collect import best_checkpoint, checkpoints
-from records.run_folder import CHECKPOINTS, CONFIG, METRICS
+from records.run_folder import CHECKPOINTS, CONFIG
 from records.run_settings import RunSettings, read_settings
 from records.versions import current_version, is_project
 from rollout.models.trainer_output import refuse_only_checkpoints

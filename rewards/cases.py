@@ -18,8 +18,7 @@ from rewards.record_keys import Keys, parse_cells
 from rewards.sql.completion import THINK
 from rewards.sql.files import SUFFIXES, engine_of, expected_files
 from rewards.tables.cells import CELL_SUFFIXES
-from rewards.tables.records import Record, fold_key, holds_list, read_lines_text, read_records
-from rewards.tables.records import load_json as load_json
+from rewards.tables.records import Record, fold_key, holds_list, load_json, read_lines_text, read_records
 from rewards.typed_columns import attach_columns
 
 KEYS = frozenset(

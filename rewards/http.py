@@ -28,7 +28,7 @@ from conf.web.address import authority, check_port, reserve_port
 from rewards.actor import ray_actors
 from rewards.builder import check_rewards
 from rewards.carriers import RewardResult, SqlTask, plain_answers
-from rewards.cases import Case, CaseInvalid, load_json, parse_case
+from rewards.cases import Case, CaseInvalid, parse_case
 from rewards.client import RewardClient, RewardStats
 from rewards.form_watch import FormWatch
 from rewards.http_proxy import HEALTH, access, variables
@@ -36,6 +36,7 @@ from rewards.http_start import extend_proxy_timeouts, start_application
 from rewards.ray_start import start_private_ray
 from rewards.replica import RewardServerLost
 from rewards.score import as_record
+from rewards.tables.records import load_json
 
 STOP_SIGNALS = (signal.SIGINT, signal.SIGTERM)
 app = FastAPI(title="Quorum rewards", docs_url=None, redoc_url=None, openapi_url=None)

@@ -40,9 +40,7 @@ from selection.replies import Proposer, Sampled, Sampler
 from selection.today import describe_periods
 from selection.token_limit import describe_cut_off
 from selection.untrained import AGREED, AGREED_AFTER_TRAINING, LAST_SAMPLES, is_settled, rate_agreement
-from selection.user_verdicts import Run as Run
-from selection.user_verdicts import UserVerdicts as UserVerdicts
-from selection.user_verdicts import recall_objection, run_own_query
+from selection.user_verdicts import UserVerdicts, recall_objection, run_own_query
 from selection.weighing import PROPOSALS, REWORDED, count_replies
 
 

@@ -13,7 +13,7 @@ import numpy as np
 
 from conf.errors import QuorumError
 from conf.output import replace_text
-from rewards.cases import load_json
+from rewards.tables.records import load_json
 from selection.candidate import NOTHING, Candidate, Context, NoCandidates, preference
 from selection.features import NAMES, features
 

@@ -37,7 +37,7 @@ from trainer.resuming.earlier_readers import TRAINING_FACTS, adapt_stream
 from trainer.sft.arms import taught
 from trainer.sft.episodes import add_episodes
 from trainer.sft.gold_tokens import GoldTokens
-from trainer.sft.plain_answers import plain_answers as plain_answers
+from trainer.sft.plain_answers import plain_answers
 from trainer.sft.share import divide_questions
 from trainer.sft.teacher_scripts import take_teacher_calls
 

@@ -22,9 +22,10 @@ from conf.schema.root import TrainConfig
 from conf.sweep import Combination, combinations
 from conf.terminal import say, tell
 from records.bucket.store import Bucket
+from records.heldout import METRICS
 from records.index.ranking import ranking
 from records.index.register import index_path
-from records.run_folder import LEDGER, METRICS, has_rows
+from records.run_folder import LEDGER, has_rows
 from records.run_index import RunIndex
 from trainer.preemption import Preempted
 

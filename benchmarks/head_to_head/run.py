@@ -30,11 +30,11 @@ from conf.schema.endpoint import EndpointConfig
 from conf.schema.head_to_head import HOSTED_MODEL, HeadToHeadConfig
 from conf.terminal import aligned, visible
 from records.digests import digest_of
-from rewards.cases import load_json
 from rewards.hosted.client import OpenAIEndpoint
 from rewards.hosted.judge import Case, schema_text
 from rewards.hosted.spending import LEDGER, cost_usd
 from rewards.sql.completion import NO_ANSWER
+from rewards.tables.records import load_json
 
 DECLARED, VERDICTS = "declared.json", "judge.jsonl"
 NEEDS_NO_JUDGE = ("string", "string_normalised")

@@ -16,7 +16,7 @@ from rewards.sql.gold import GoldRequest, GoldStore
 from rewards.sql.gold_answer import Gold
 from rewards.sql.query import Query
 from rewards.sql.results import Results
-from rewards.sql.sqlite.schema import identifier
+from rewards.sql.sqlite.sandbox.connections import identifier
 
 Call = tuple[str, str]
 """(database file, SQL text)."""

@@ -18,8 +18,7 @@ from conf.schema.question_sets import (  # noqa: F401 (programs import all of th
     SpiderQuestions,
     WtqQuestions,
 )
-from conf.schema.reward import OFFICIAL_BUDGET as OFFICIAL_BUDGET  # programs import it from here
-from conf.schema.reward import BudgetConfig
+from conf.schema.reward import OFFICIAL_BUDGET, BudgetConfig
 from conf.schema.rollout import EngineConfig, PromptConfig
 from conf.schema.stages import ClusterConfig
 

@@ -5,9 +5,10 @@ from typing import Annotated, Literal
 from pydantic import NonNegativeInt, PositiveInt, model_validator
 
 from conf.schema.base import Needs, PathText, Section
-from conf.schema.benchmark import OFFICIAL_BUDGET, WideBudget
+from conf.schema.benchmark import WideBudget
 from conf.schema.data import DataConfig
 from conf.schema.question_sets import DialogQuestions
+from conf.schema.reward import OFFICIAL_BUDGET
 from conf.schema.root import TrainConfig
 
 

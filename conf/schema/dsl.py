@@ -3,7 +3,8 @@
 from pydantic import PositiveInt
 
 from conf.schema.base import PathText, Section
-from conf.schema.benchmark import OFFICIAL_BUDGET, WideBudget
+from conf.schema.benchmark import WideBudget
+from conf.schema.reward import OFFICIAL_BUDGET
 
 
 class CoverageConfig(Section):

@@ -9,8 +9,6 @@ from pydantic import Field, PrivateAttr, model_validator
 
 from conf.schema.algo import AlgoConfig
 from conf.schema.base import Section
-from conf.schema.conflicts import ORACLE as ORACLE
-from conf.schema.conflicts import TOKEN_LOSSES as TOKEN_LOSSES
 from conf.schema.conflicts import refuse_conflicts
 from conf.schema.data import Conversational, DataConfig
 from conf.schema.embedders import PUBLISHED_MODEL, SMALL_MODEL, TransformersEmbedder

@@ -8,11 +8,11 @@ from itertools import chain
 
 from conf.schema.reward import BudgetConfig
 from curation.grow.large import LargeTables, only_grows
-from curation.single_table.splits import find_near_copies, normalised
 from rewards.carriers import Execution, SqlTask
 from rewards.sql.query import Query
 from rewards.sql.reader import Reader
 from rewards.sql.schema import DatabaseUnreadable
+from rollout.tasks.near_copies import find_near_copies, normalised
 
 HELD_OUT = "near-duplicate of a held-out question"
 TOO_COSTLY = "its check would read a large table once more"

@@ -19,7 +19,6 @@ from rewards.sql.files import (
     DUCKDB_MARK,
     SCRIPT_SUFFIX,
     SUFFIXES,
-    TABLE_SUFFIXES,
     engine_of,
     is_present,
     is_script,
@@ -29,6 +28,7 @@ from rewards.sql.files import (
 from rewards.sql.glossary import SUFFIX as SEMANTIC_SUFFIX
 from rewards.sql.glossary import file_beside
 from rewards.sql.table_sets import list_tables
+from rewards.tables.folders import TABLE_SUFFIXES
 from rewards.tables.limits import settings_file
 from rewards.tables.records import fold_key, read_json_lines, read_lines_text
 

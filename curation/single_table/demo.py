@@ -10,8 +10,8 @@ from random import Random
 from conf.schema.curation import DemoTables
 from curation.single_table.carriers import Example
 from curation.single_table.schema import read_table
-from curation.single_table.splits import normalised
 from rollout.tasks.carriers import DataError
+from rollout.tasks.near_copies import normalised
 
 NOUNS = (
     "actor airport bakery boat book bridge camera castle chair clock concert course doctor driver engine farm "

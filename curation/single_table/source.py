@@ -17,8 +17,8 @@ from curation.single_table.carriers import SPLITS, Example, Left, RowRefused, Ro
 from curation.single_table.golds import over_df
 from curation.single_table.schema import TABLE, SchemaUnreadable, read_table
 from rewards.record_keys import parse_cells, read_keyed
-from rewards.sql.files import TABLE_SUFFIXES
 from rewards.sql.schema import Table
+from rewards.tables.folders import TABLE_SUFFIXES
 from rewards.tables.records import RECORD_SUFFIXES, Record
 from rollout.tasks.carriers import DataError
 

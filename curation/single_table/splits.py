@@ -10,8 +10,7 @@ from curation.single_table.carriers import Example, Left, Split
 from curation.single_table.schema import schema_digest
 from rewards.sql.dialect import dialect_named
 from rollout.tasks.carriers import DataError
-from rollout.tasks.near_copies import find_near_copies as find_near_copies
-from rollout.tasks.near_copies import normalised as normalised
+from rollout.tasks.near_copies import find_near_copies, normalised
 
 
 def by_schema(examples: Sequence[Example], config: BuildConfig) -> list[Example]:

@@ -19,7 +19,8 @@ from conf.output import replace_text
 from conf.paths import absolute
 from measure.ablation.runs import VariantRun
 from records.files import read_rows
-from records.run_folder import CONFIG, METRICS, has_rows, read_config
+from records.heldout import METRICS
+from records.run_folder import CONFIG, has_rows, read_config
 from trainer.planned_runs import RESOURCES
 from trainer.sft.cache import seed_of
 

@@ -29,7 +29,8 @@ from measure.hosts.network import SWITCH, Host, HostFailed, NoNamespaces, open_n
 from measure.hosts.s3 import BUCKET, NoServer, find_minio, serve_on
 from records.checkpoint import MANIFEST
 from records.files import read_rows
-from records.run_folder import CHECKPOINTS, METRICS, read_summary
+from records.heldout import METRICS
+from records.run_folder import CHECKPOINTS, read_summary
 from rollout.models.hub import downloaded
 from trainer.recording.step_metrics import MemoryWatch
 

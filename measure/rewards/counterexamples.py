@@ -29,7 +29,7 @@ from rewards.instances.mutants import mutants
 from rewards.sql.dialect import dialect_named
 from rewards.sql.executor import ExecutorPool
 from rewards.sql.query import ParseFailure
-from rewards.sql.sqlite.schema import identifier
+from rewards.sql.sqlite.sandbox.connections import identifier
 from rollout.tasks.demo import load_demo
 
 BLOCK = 64

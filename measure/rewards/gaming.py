@@ -23,7 +23,7 @@ from measure.rewards.workload import Dataset, batches, load_questions, read_tabl
 from rewards.carriers import RewardResult, ScoreRequest, SqlTask, plain_answers
 from rewards.combine import RIGHT, AnswerValues, Combiner
 from rewards.components.memory.component import MemoryComponent
-from rewards.components.memory.store import VerifiedTrace
+from rewards.components.memory.trace import VerifiedTrace
 from rewards.scorer import Scorer
 from rewards.sql.executor import ExecutorPool
 from rewards.sql.files import expected_files, instance_files

@@ -11,7 +11,7 @@ from conf.schema.reward import MemoryReward, RewardConfig
 from measure.rewards.workload import Dataset, batches, prediction_requests, reasoning
 from rewards.carriers import ScoreRequest
 from rewards.components.memory.component import MemoryComponent
-from rewards.components.memory.store import VerifiedTrace
+from rewards.components.memory.trace import VerifiedTrace
 from rewards.scorer import Scorer
 from rewards.sql.executor import ExecutorPool
 from rewards.sql.sqlite.parse import clear_caches

@@ -12,7 +12,8 @@ from conf.schema.root import TrainConfig
 from measure.scaling.costs import Costs, Machine, Row, measured
 from measure.scaling.run import TAIL, WARMUP, simulated
 from records.files import read_rows
-from records.run_folder import METRICS, SAMPLES, read_config
+from records.heldout import METRICS
+from records.run_folder import SAMPLES, read_config
 
 
 class RunUnusable(QuorumError):

@@ -25,7 +25,8 @@ from measure.throughput.workloads import MICRO_BATCH, policy_settings, pretraine
 from rollout.processor import cpu_environment
 from rollout.prompt.tokenizer import load_tokenizer
 from rollout.tasks import load_tasks
-from trainer.sft.corpus import Example, build_corpus
+from trainer.sft.corpus import build_corpus
+from trainer.sft.example import Example
 from trainer.sft.order import steps_of
 
 PEERS = ("trl", "trl_packed")

@@ -24,7 +24,7 @@ from measure.throughput.peer_options import choose_weights
 from rollout.prompt.tokenizer import load_tokenizer
 from trainer.learner.fused import fuse
 from trainer.learner.policy import Policy, load_model
-from trainer.sft.corpus import Example
+from trainer.sft.example import Example
 from trainer.sft.trainer import fine_tune
 
 Steps = Sequence[Sequence[Example]]

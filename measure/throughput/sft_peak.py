@@ -34,7 +34,7 @@ from trainer.batch.sequences import TrainingSequence
 from trainer.batch.tree import Tokens, prefix_tree
 from trainer.learner.spec import LearnerSpec, Rendezvous
 from trainer.sft.cache import seed_of
-from trainer.sft.corpus import Example
+from trainer.sft.example import Example
 from trainer.sft.order import steps_of
 
 STEPS = 4

@@ -9,7 +9,7 @@ from conf.logged_process import RunFailed, run_process
 from conf.processes import module_command
 from conf.schema.root import TrainConfig
 from records.files import read_rows
-from records.run_folder import METRICS
+from records.heldout import METRICS
 
 TIMEOUT_S = 3600.0
 PLAIN = ("sft.epochs=null", "sft.evaluate=false")

@@ -14,7 +14,7 @@ from conf.schema.rollout import SamplingConfig
 from conf.terminal import table, visible
 from operate.ask.engine import LocalEngine
 from operate.ask.model import AskedModel
-from operate.ask.samplers import ChatSampler, Completer, UntilMigration
+from operate.ask.samplers import ChatSampler
 from operate.ask.served import RemoteEngine
 from rewards.carriers import Answer, Execution, SqlTask
 from rewards.hosted.endpoint import Choice
@@ -32,6 +32,7 @@ from rollout.prompt.tokenizer import load_tokenizer
 from rollout.tools.calls import BEGIN, END, descriptions
 from rollout.tools.definitions import TOOLS
 from selection.confidence.trust import Trust
+from selection.prompted_sampler import Completer, UntilMigration
 
 SHOWN_ROWS = 20
 WIDTH = 110

@@ -18,7 +18,7 @@ from operate.ask.fallback import Fallback
 from operate.ask.journal import EXPORTED, Journal
 from operate.ask.model import AskedModel, open_default
 from operate.ask.new_lines import NewLines
-from operate.ask.samplers import ChatSampler, Completer, LateSampler, Loading
+from operate.ask.samplers import ChatSampler, LateSampler, Loading
 from operate.ask.served import RemoteEngine
 from operate.ask.verified import VerifiedQuestions
 from rewards.carriers import SqlTask
@@ -29,6 +29,7 @@ from selection.confidence.trust import SIMILAR
 from selection.lookup import Lookup
 from selection.loop import Answerer
 from selection.named_values import NamedValues
+from selection.prompted_sampler import Completer
 from selection.replies import Proposer, Sampler
 
 QUESTIONS_AT_ONCE = 8

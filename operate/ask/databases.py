@@ -16,8 +16,9 @@ from operate.ask.keys import describe_keys
 from operate.ask.project import find_database
 from records.bucket.database import fetch_database
 from rewards.sql.dialect import dialect_named
-from rewards.sql.files import TABLE_SUFFIXES, describe_absence, engine_of, is_single_table, is_table_set, on_server
+from rewards.sql.files import describe_absence, engine_of, is_single_table, is_table_set, on_server
 from rewards.sql.schema import DatabaseUnreadable
+from rewards.tables.folders import TABLE_SUFFIXES
 from rewards.tables.layout import strip_endings
 
 _NAMED = re.compile(r"([\w.-]+)=(.+)", re.DOTALL)

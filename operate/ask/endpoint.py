@@ -7,8 +7,9 @@ from pydantic import BaseModel, ValidationError
 from conf.errors import QuorumError, first_line
 from conf.schema.endpoint import EndpointConfig
 from conf.web.address import is_loopback
-from records.carried import CARRIED, Carried
+from records.carried import CARRIED
 from rewards.hosted.keys import describe_denial, key_headers
+from selection.carried import Carried
 
 ANSWER_S = 30.0
 """Longest wait for an answer, seconds."""

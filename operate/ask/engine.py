@@ -204,6 +204,6 @@ class LocalEngine:
 
 def _check_wanted() -> None:
     if (stop := STOP.get()) is not None and stop():
-        from rollout.native.engine import Cancelled
+        from rollout.native.tree import Cancelled
 
         raise Cancelled("the answer was cancelled")

@@ -16,7 +16,6 @@ from conf.schema.reward import BudgetConfig, FormatReward
 from conf.schema.rollout import PromptConfig, SamplingConfig
 from conf.terminal import say, visible
 from operate.ask.endpoint import find_only_model
-from operate.ask.samplers import UntilMigration
 from rewards.acts import act_of
 from rewards.carriers import SqlTask
 from rewards.components.format import extract
@@ -32,6 +31,7 @@ from rollout.prompt.whole import MessageWriter
 from selection.answer import VotedAnswer
 from selection.confidence.trust import Trust
 from selection.lookup import KnownQuestion
+from selection.prompted_sampler import UntilMigration
 from selection.today import describe_periods
 from selection.token_limit import CUT_OFF
 

@@ -25,7 +25,7 @@ from operate.ask.endpoint import open_endpoint, read_fallback
 from operate.ask.project import find_named_project, read_project_data
 from operate.ask.verified import read_own_data
 from records.bucket.addresses import is_run_on_service
-from records.carried import CARRIED, Carried, carried_by_run, find_checkpoint, find_run, read_carried
+from records.carried import CARRIED, carried_by_run, find_checkpoint, find_run, read_carried
 from records.index.collect import checkpoints
 from records.model_folder import has_been_opened, model_folder, needs_download, whole_model
 from records.reading import adopt_reading
@@ -38,6 +38,7 @@ from rollout.errors import ModelFolderMissing
 from rollout.models.hub import NAME
 from rollout.models.lora_folder import is_adapter
 from rollout.preflight import check_no_adapter
+from selection.carried import Carried
 from selection.lookup import Lookup, read_lookup
 
 PLAIN = Carried(prompt=PromptConfig(thinking=False), sampling=SamplingConfig(max_tokens=512), candidates=1)

@@ -17,10 +17,7 @@ from rewards.hosted.fields import RequestFields
 from rollout.carriers import Completion
 from rollout.prompt.messages import Message
 from rollout.prompt.whole import MessageWriter
-from selection.prompted_sampler import Completer as Completer
-from selection.prompted_sampler import PromptedSampler
-from selection.prompted_sampler import UntilMigration as UntilMigration
-from selection.prompted_sampler import unshown as unshown
+from selection.prompted_sampler import Completer, PromptedSampler, UntilMigration
 from selection.replies import Sampled
 
 

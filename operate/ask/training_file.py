@@ -21,7 +21,6 @@ from typing import Any
 from conf.errors import QuorumError
 from conf.output import replace_file
 from conf.schema.data import DialogsData, JsonlData, list_files
-from curation.single_table.splits import find_near_copies, normalised
 from operate.ask.journal import find_journal
 from records.files import Json, RowWriter
 from records.project_paths import find_project, name_from
@@ -32,6 +31,7 @@ from rewards.tables.records import RECORD_SUFFIXES
 from rollout.tasks.carriers import DatabasesMissing, TaskSet
 from rollout.tasks.dialogs import PLACE, load_own
 from rollout.tasks.jsonl import FIELDS, load_jsonl, read_question_records
+from rollout.tasks.near_copies import find_near_copies, normalised
 
 SUFFIX = ".jsonl"
 HELD_OUT_NAMES = ("heldout", "test")

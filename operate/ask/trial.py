@@ -172,7 +172,7 @@ class Trial:
 
     def _ask_unless_needed(self, question: Question, ask: Ask) -> VotedAnswer | NoAnswer | None:
         """None if the model was stopped for somebody else."""
-        from rollout.native.engine import Cancelled  # it imports numpy
+        from rollout.native.tree import Cancelled  # it imports numpy
 
         STOP.set(lambda: self._asking > 0 or self._is_closed)
         try:

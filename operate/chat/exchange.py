@@ -7,7 +7,7 @@ from urllib.parse import urlencode
 
 from conf.terminal import cell
 from operate.ask.formatting import ShownQuery
-from operate.feedback.carriers import Verdict as Verdict
+from operate.feedback.carriers import Verdict
 from rewards.carriers import Execution, Value
 from selection.answer import TODAY
 from selection.confidence.trust import Trust

@@ -27,12 +27,12 @@ from conf.passwords import without_passwords
 from conf.terminal import tell_errors, visible
 from operate.ask.many import json_value, trust_json
 from operate.chat.chart import choose_bars
-from operate.chat.exchange import Exchange, Result, Verdict
+from operate.chat.exchange import Exchange, Result
 from operate.chat.main_thread import MainThread
 from operate.chat.opening import open_session
 from operate.chat.session import Session
 from operate.chat.terminal import chart_lines
-from operate.feedback.carriers import read_typed_answer
+from operate.feedback.carriers import Verdict, read_typed_answer
 from records.files import Json
 from rewards.sql.dialect import dialect_named
 from rewards.sql.files import engine_of

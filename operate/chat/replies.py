@@ -13,7 +13,7 @@ from operate.ask.agent import execute_query, open_agent, response
 from operate.ask.asker import Asker, Question, open_sampler, task_of
 from operate.ask.fallback import Fallback
 from operate.ask.model import AskedModel
-from operate.ask.samplers import ChatSampler, Completer, LateSampler
+from operate.ask.samplers import ChatSampler, LateSampler
 from operate.ask.trial import Trial
 from operate.ask.verified import VerifiedQuestions
 from operate.chat.exchange import MOST_EARLIER, Exchange, Reply, Result, Step
@@ -25,6 +25,7 @@ from rollout.environments.sql_agent import add_meaning
 from rollout.prompt.dialog import with_outcome
 from rollout.tools.calls import written
 from selection.answer import NoAnswer, ReplyWithoutQuery
+from selection.prompted_sampler import Completer
 
 _UNFINISHED = {"length": "the agent has used up its tokens", "turns": "the agent has used up its turns"}
 

@@ -14,12 +14,12 @@ from operate.ask.model import AskedModel
 from operate.ask.training_file import TrainingFile
 from operate.ask.trial import OFFERED, Trial
 from operate.ask.verified import VerifiedQuestions
-from operate.chat.exchange import Exchange, Reply, Result, Verdict
+from operate.chat.exchange import Exchange, Reply, Result
 from operate.chat.filing import file_judgement, make_judgement
 from operate.chat.following import exchange_value, is_follow_up
 from operate.chat.names import StoredNames
 from operate.chat.offers import Welcome, choose_near, join_offered
-from operate.feedback.carriers import Feedback, Sender
+from operate.feedback.carriers import Feedback, Sender, Verdict
 from operate.feedback.desk import Desk, gives_answer
 from operate.feedback.kept import KeptAnswers
 from rewards.carriers import Execution, SqlTask

@@ -11,9 +11,9 @@ from conf.errors import QuorumError
 from conf.terminal import aligned, table, tell, visible
 from operate.ask.trial import list_offer
 from operate.chat.chart import Bars, choose_bars
-from operate.chat.exchange import Exchange, Reply, Result, Verdict
+from operate.chat.exchange import Exchange, Reply, Result
 from operate.chat.session import Session
-from operate.feedback.carriers import read_typed_answer
+from operate.feedback.carriers import Verdict, read_typed_answer
 
 SHOWN_ROWS = 20
 LABEL_WIDTH, BAR_WIDTH = 28, 40

@@ -14,7 +14,7 @@ from fastapi import FastAPI, Request
 from fastapi.responses import HTMLResponse, Response
 from pydantic import BaseModel, Field
 
-from conf.arguments import LOOPBACK
+from conf.asking_arguments import LOOPBACK
 from conf.errors import QuorumError
 from conf.terminal import cell, visible
 from conf.web.access import Access
@@ -24,10 +24,10 @@ from operate.ask.admission import has_client_left
 from operate.ask.http import MAX_BODY_BYTES, MOST_CHARS, add_refusals
 from operate.ask.many import format_table, json_value
 from operate.chat.chart import choose_bars, choose_lines
-from operate.chat.exchange import Exchange, Verdict
+from operate.chat.exchange import Exchange
 from operate.chat.main_thread import MainThread
 from operate.chat.session import Session
-from operate.feedback.carriers import Outcome, read_typed_answer
+from operate.feedback.carriers import Outcome, Verdict, read_typed_answer
 from operate.feedback.desk import name_outcome
 from records.report.page import render, templates
 from records.report.samples import highlighted

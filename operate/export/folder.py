@@ -23,7 +23,7 @@ from operate.export.generation import write_generation_config
 from operate.export.gguf import read_writable_config, write_gguf
 from operate.export.ollama import make_chat_template, write_modelfile
 from operate.export.verdicts import write_verdicts
-from records.carried import CARRIED, SOURCE, Carried, carried_by_run, read_carried, write_carried
+from records.carried import CARRIED, SOURCE, carried_by_run, read_carried, write_carried
 from records.checkpoint import MERGED, POLICY
 from records.files import Json, RecordsDamaged, read_rows
 from records.heldout import read_answers
@@ -40,6 +40,7 @@ from rewards.components.list import COMPONENTS
 from rewards.sql.dialect import DIALECTS, dialect_named
 from rewards.sql.files import engine_of
 from rollout.prompt.template_files import write_trained_templates
+from selection.carried import Carried
 from trainer.model_folder import add_earlier_rope_keys
 
 

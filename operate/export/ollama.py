@@ -11,11 +11,11 @@ from pathlib import Path
 
 from conf.schema.wording import places_in
 from operate.export.gguf import GgufRefused
-from records.carried import Carried
 from rewards.carriers import SqlTask
 from rollout.prompt.chat import Chat, rendered
 from rollout.prompt.messages import TEMPLATES
 from rollout.prompt.tokenizer import load_tokenizer
+from selection.carried import Carried
 
 PROMPT = "{{ .Prompt }}"
 """The user's message in Ollama's templates."""

@@ -10,7 +10,6 @@ from conf.errors import DataError
 from conf.schema.data import JsonlData, list_files
 from conf.schema.root import TrainConfig
 from conf.terminal import say
-from curation.single_table.splits import normalised
 from operate.ask.journal import Asked, Journal, Lasting, Said, name_asked
 from operate.improve.lines import Line, keep_latest, read_lines, write_snapshot
 from operate.improve.settings import QUESTIONS_FOLDER
@@ -18,6 +17,7 @@ from operate.improve.sides import read_seen, settle_sides
 from records.files import read_rows
 from records.versions import Version, list_versions
 from rewards.carriers import SqlTask
+from rollout.tasks.near_copies import normalised
 from trainer.evaluation.rejected import Rejected, write_rejected
 
 _SPOILED = "spoiled.jsonl"

@@ -14,7 +14,6 @@ from pydantic import TypeAdapter, ValidationError
 
 from conf.errors import first_line
 from conf.own_data import HELDOUT_SHARE
-from curation.single_table.splits import find_near_copies, normalised
 from operate.improve.lines import Line
 from records.digests import split_digest
 from records.files import RecordsDamaged, write_atomically
@@ -22,6 +21,7 @@ from records.identity import FILE as IDENTITY
 from records.identity import Identity, name_contents, name_ids
 from records.questions import SeenQuestion, read_questions
 from records.versions import Version
+from rollout.tasks.near_copies import find_near_copies, normalised
 from selection.lookup import read_lookup
 
 SIDES = "sides.json"

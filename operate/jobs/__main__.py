@@ -22,7 +22,8 @@ from conf.arguments import parser
 from conf.errors import QuorumError
 from conf.events import Lines, listening
 from conf.terminal import coloured, say, tell_errors, visible
-from operate.jobs.client import ADDRESS_VARIABLE, ARGUMENTS, FOLDER, JobInfo, JobsClient, JobsUnavailable
+from conf.web.cluster_token import ADDRESS_VARIABLE
+from operate.jobs.client import ARGUMENTS, FOLDER, JobInfo, JobsClient, JobsUnavailable
 from operate.jobs.head import running_head
 from operate.jobs.listing import format_for_pipe, format_for_terminal, format_status
 from operate.jobs.names import find_job, is_colleagues, select_jobs

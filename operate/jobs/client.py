@@ -21,10 +21,7 @@ from urllib.parse import quote
 from conf.errors import QuorumError, first_line
 from conf.passwords import NO_PASSWORD
 from conf.web.address import keep_from_proxy
-from conf.web.cluster_token import ADDRESS_VARIABLE as ADDRESS_VARIABLE
-from conf.web.cluster_token import auth_headers as auth_headers
-from conf.web.cluster_token import name_submitter as name_submitter
-from conf.web.cluster_token import token_file as token_file
+from conf.web.cluster_token import ADDRESS_VARIABLE, auth_headers
 from rollout.reservations import GROUPS_ROUTE, Reservation, read_reservations
 
 REQUEST_S = 60.0

@@ -27,7 +27,8 @@ from conf.own_files import read_command_line
 from conf.schema.root import TrainConfig
 from conf.stray_words import YAML_SUFFIXES, refuse_stray_words
 from conf.terminal import coloured, say, tell_errors, visible
-from operate.jobs.client import ADDRESS_VARIABLE, JobsClient
+from conf.web.cluster_token import ADDRESS_VARIABLE
+from operate.jobs.client import JobsClient
 from operate.jobs.head import running_head, start_head
 from operate.jobs.service_client import Client, ServiceClient, choose_cluster, connect
 from operate.jobs.settings import KINDS, JobSettings, choose_base, prepare, take_address

@@ -23,7 +23,8 @@ from pydantic import TypeAdapter, ValidationError
 from conf.errors import QuorumError, first_line
 from conf.processes import module_command, new_short_folder
 from conf.web.address import reserve_port
-from operate.jobs.client import JobsClient, token_file
+from conf.web.cluster_token import token_file
+from operate.jobs.client import JobsClient
 from records.files import write_atomically
 from rewards import ray_quiet
 from rewards.ray_start import home_holds_token

@@ -5,7 +5,8 @@ from difflib import get_close_matches
 
 from conf.errors import QuorumError
 from conf.terminal import say
-from operate.jobs.client import FOLDER, FORGOTTEN, JobInfo, JobsClient, JobUnknown, name_submitter
+from conf.web.cluster_token import name_submitter
+from operate.jobs.client import FOLDER, FORGOTTEN, JobInfo, JobsClient, JobUnknown
 from operate.jobs.service_client import Client
 
 

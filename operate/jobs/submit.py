@@ -26,20 +26,10 @@ from pydantic import ValidationError
 from conf import PACKAGES
 from conf.errors import ConfigError, QuorumError, first_line
 from conf.options import FOLDER as CONF
+from conf.web.cluster_token import name_submitter
 from conf.web.run_address import make_plain
 from conf.web.service_connection import ServiceRefused, ServiceUnavailable
-from operate.jobs.client import (
-    ARGUMENTS,
-    CODE,
-    FOLDER,
-    RUN,
-    SUBMITTER,
-    JobsClient,
-    JobsUnavailable,
-    JobUnknown,
-    RayJob,
-    name_submitter,
-)
+from operate.jobs.client import ARGUMENTS, CODE, FOLDER, RUN, SUBMITTER, JobsClient, JobsUnavailable, JobUnknown, RayJob
 from operate.jobs.functions import pack_functions
 from operate.jobs.service.messages import Submission
 from operate.jobs.service_client import ServiceClient

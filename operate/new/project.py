@@ -14,8 +14,8 @@ from pathlib import Path
 
 from conf.errors import QuorumError
 from conf.load import load
-from conf.own_files import HERE, read_command_line
-from conf.paths import absolute, plain_path, split_checkpoint
+from conf.own_files import read_command_line
+from conf.paths import HERE, absolute, plain_path, split_checkpoint
 from conf.schema.root import TrainConfig
 from conf.shipped import EXPERIMENTS, FEW_QUESTIONS, START, is_shipped
 from curation.folders import write_lines

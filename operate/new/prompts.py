@@ -8,7 +8,6 @@ from pathlib import Path
 
 from conf.schema.root import TrainConfig
 from operate.new.questions import Questions
-from records.carried import Carried
 from rewards.carriers import SqlTask
 from rollout.carriers import Prompt
 from rollout.models.starter import read_about
@@ -18,6 +17,7 @@ from rollout.prompt.tokenizer import open_tokenizer
 from rollout.tasks.carriers import Dropped
 from rollout.tasks.check import check_prompts
 from rollout.tasks.records import evenly_spaced
+from selection.carried import Carried
 
 LONGEST = 20
 """The longest questions are rendered in parts of this size, until all of a part fit."""

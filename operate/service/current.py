@@ -23,7 +23,6 @@ from operate.ask.asker import Question
 from operate.ask.fallback import Fallback
 from operate.ask.http import hide_failure
 from operate.ask.model import AskedModel, open_version
-from operate.ask.samplers import Completer
 from operate.ask.trial import Trial
 from operate.ask.verified import VerifiedQuestions
 from operate.chat.exchange import Exchange, Reply
@@ -32,6 +31,7 @@ from records.carried import find_checkpoint
 from records.versions import Version, current_version
 from rewards.carriers import Execution, SqlTask
 from rewards.sql.executor import ExecutorPool
+from selection.prompted_sampler import Completer
 
 FIRST_RETRY_S, LAST_RETRY_S = 10.0, 600.0
 

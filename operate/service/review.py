@@ -8,7 +8,7 @@ from fastapi import APIRouter, Depends, FastAPI, HTTPException, Request
 from fastapi.responses import HTMLResponse
 from pydantic import BaseModel, Field
 
-from conf.arguments import LONGEST_DAYS
+from conf.argument_values import LONGEST_DAYS
 from conf.errors import QuorumError
 from conf.passwords import without_passwords
 from conf.terminal import visible

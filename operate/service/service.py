@@ -18,7 +18,6 @@ from conf.web.access import Access
 from operate.ask.admission import BUSY, CLIENT_LEFT, Admission
 from operate.ask.http import QUESTIONS_UNDER_WAY, hide_failure
 from operate.ask.model import AskedModel
-from operate.ask.samplers import Completer
 from operate.chat.offers import Welcome
 from operate.feedback.carriers import Outcome
 from operate.feedback.desk import Desk
@@ -28,6 +27,7 @@ from operate.service.current import CurrentModel
 from operate.service.fitness import Fitness, check_fitness
 from operate.service.metrics import Metrics
 from rewards.sql.schema import DatabaseUnreadable
+from selection.prompted_sampler import Completer
 
 T = TypeVar("T")
 LOCAL_WORKERS = 4

@@ -14,10 +14,10 @@ from conf.schema.reward import AtomicReward, ExecutionReward, FormatReward, Memo
 from conf.schema.teach import TeachConfig
 from operate.teach.samples import Sample, read_samples
 from rewards.carriers import RewardResult, ScoreRequest
-from rewards.cases import load_json
 from rewards.outcomes import earned
 from rewards.scorer import Scorer
 from rewards.sql.executor import ExecutorPool
+from rewards.tables.records import load_json
 from rollout.environments.wording import Wording
 from rollout.prompt.messages import TEMPLATES
 from rollout.prompt.whole import MessageWriter

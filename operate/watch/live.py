@@ -9,9 +9,10 @@ from records.bucket.following import read_last_activity
 from records.bucket.source import Activity
 from records.events import EVENTS
 from records.files import Json, parse_row
+from records.heldout import METRICS
 from records.report.run_page import RunView, require_run, view_of
 from records.report.samples import browser
-from records.run_folder import METRICS, SAMPLES
+from records.run_folder import SAMPLES
 
 NEWEST_GROUPS = 6
 """Number of newest sample groups to keep."""

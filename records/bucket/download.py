@@ -16,7 +16,8 @@ from records.bucket.source import Source, Stamp
 from records.bucket.store import Bucket, BucketFailed, stays_inside
 from records.checkpoint import MANIFEST, STATE, Manifest, read_as
 from records.files import write_atomically
-from records.run_folder import CHECKPOINTS, METRICS
+from records.heldout import METRICS
+from records.run_folder import CHECKPOINTS
 from records.run_index import RUN_ID, RunRow
 
 ROW = ".index.json"

@@ -19,7 +19,8 @@ from records.bucket.addresses import open_run
 from records.bucket.lease import RENEW_S
 from records.bucket.reading import NotCopied, copy_records, describe_absent, writing
 from records.bucket.source import Activity, RemoteRun
-from records.run_folder import CONFIG, LOCK, METRICS
+from records.heldout import METRICS
+from records.run_folder import CONFIG, LOCK
 
 ACTIVITY = ".activity.json"
 """In a copy: what was last heard of its job."""

@@ -7,9 +7,8 @@ from pathlib import Path
 from conf.terminal import aligned
 from records.checkpoint import step_of
 from records.files import read_rows
-from records.heldout import HELDOUT, Evaluated, read_answers, read_evaluations
+from records.heldout import HELDOUT, METRICS, Evaluated, read_answers, read_evaluations
 from records.index.collect import BEST, best_checkpoint
-from records.run_folder import METRICS
 from records.run_index import RunRow
 
 

@@ -20,8 +20,9 @@ from conf.schema.root import TrainConfig
 from records.checkpoint import MANIFEST, MERGED, POLICY
 from records.digests import split_digest
 from records.files import RecordsDamaged, read_rows, write_atomically
+from records.heldout import METRICS
 from records.index.copies import write_home
-from records.run_folder import CHECKPOINTS, CONFIG, METRICS, SFT_METRICS, SUMMARY, is_open, read_config, read_summary
+from records.run_folder import CHECKPOINTS, CONFIG, SFT_METRICS, SUMMARY, is_open, read_config, read_summary
 from records.run_index import IndexUnusable, RunIndex, RunRow, now, run_id
 from records.states import FILE as STATES
 from records.summary import RunSummary, Status, summarise

@@ -10,7 +10,7 @@ from records.checkpoint import step_of
 from records.damage import KINDS as DAMAGE
 from records.events import EVENTS
 from records.files import Json, read_rows, write_atomically
-from records.heldout import HELDOUT, SFT_HELDOUT, Method, name_method, read_evaluations
+from records.heldout import HELDOUT, METRICS, SFT_HELDOUT, Method, name_method, read_evaluations
 from records.index.collect import best_checkpoint
 from records.notices import KINDS, describe_later_gain
 from records.report.accuracy import ModelCard, accuracy_chart, model_cards
@@ -30,7 +30,6 @@ from records.run_folder import (
     CHECKPOINTS,
     CONFIG,
     CURVE,
-    METRICS,
     REPORT,
     SAMPLES,
     SFT_METRICS,

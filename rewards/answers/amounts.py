@@ -7,8 +7,7 @@ import re
 from decimal import Decimal
 from typing import NamedTuple
 
-from rewards.tables.currencies import CURRENCY, POWERS, SIZE, name_currency
-from rewards.tables.currencies import PERCENT as PERCENT
+from rewards.tables.currencies import CURRENCY, PERCENT, POWERS, SIZE, name_currency
 from rewards.tables.forms import FORMS, MARKS
 
 MOST_CHARS = 100

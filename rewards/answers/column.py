@@ -8,10 +8,11 @@ from collections.abc import Sequence
 from dataclasses import dataclass, replace
 
 from conf.errors import DataError
-from rewards.answers.amounts import PERCENT, read_amount
+from rewards.answers.amounts import read_amount
 from rewards.answers.cells import tidy_text
 from rewards.answers.doubts import is_query
 from rewards.answers.moments import read_moment
+from rewards.tables.currencies import PERCENT
 from rewards.tables.records import Record
 from rewards.tables.shown import Shown
 

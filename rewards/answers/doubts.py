@@ -7,13 +7,14 @@ from datetime import date, timedelta
 
 from conf.notice import warn_once
 from conf.terminal import visible
-from rewards.answers.amounts import PERCENT, read_amount
+from rewards.answers.amounts import read_amount
 from rewards.answers.cells import tidy_text
 from rewards.answers.lists import find_readings
 from rewards.answers.moments import read_moment
 from rewards.answers.units import read_measure
 from rewards.carriers import KnownAnswer, SqlTask
 from rewards.prose import untag_query
+from rewards.tables.currencies import PERCENT
 
 SHOWN = 10
 _SERIAL = re.compile(r"[2-5][0-9]{4}")

@@ -18,11 +18,7 @@ from collections import Counter, defaultdict
 from collections.abc import Callable, Mapping, Sequence
 from functools import partial
 
-from rewards.answers.amounts import PERCENT
-from rewards.answers.cells import TRUTH, list_gaps
-from rewards.answers.cells import Number as Number
-from rewards.answers.cells import Plain as Plain
-from rewards.answers.cells import plain_cell as plain_cell
+from rewards.answers.cells import TRUTH, Number, Plain, list_gaps, plain_cell
 from rewards.answers.lists import find_readings
 from rewards.answers.moments import read_moment
 from rewards.answers.origin import Origin
@@ -32,6 +28,7 @@ from rewards.answers.units import read_measure
 from rewards.answers.wtq import WtqAnswer
 from rewards.carriers import Execution, KnownAnswer, SqlTask, Value
 from rewards.sql.matching import PAIRS
+from rewards.tables.currencies import PERCENT
 
 _LETTERS: dict[Plain, Plain] = {letter: plain_cell(letter in "yt") for letter in "ytnf"}
 """How databases store yes and no. In an answer, F is more likely a sex or a grade."""

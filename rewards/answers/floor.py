@@ -5,7 +5,8 @@ from collections import Counter
 from collections.abc import Hashable, Sequence
 from dataclasses import dataclass
 
-from rewards.answers.equality import Number, Plain, is_answer, plain_cell, plain_rows
+from rewards.answers.cells import Number, Plain, plain_cell
+from rewards.answers.equality import is_answer, plain_rows
 from rewards.answers.readings import unwrap_answer
 from rewards.carriers import KnownAnswer, SqlTask
 

@@ -6,10 +6,10 @@ a year. It counts as rounded if its size and the query make that likely, or if t
 
 from decimal import Decimal
 
-from rewards.answers.amounts import PERCENT
 from rewards.answers.cells import TRUTH, Number
 from rewards.answers.origin import Origin
 from rewards.answers.units import MEASURE, ORDINAL, YEARS
+from rewards.tables.currencies import PERCENT
 
 SUM_NOISE = Decimal("1e-12")
 """Relative difference that never counts for a number with decimals: a sum's last bits depend on the order of rows."""

@@ -24,7 +24,8 @@ from rewards.instances.copiers import SAMPLED_ROWS, Change, Copy, InstanceImposs
 from rewards.instances.literals import MAX_INT, MIN_INT
 from rewards.sql.schema import Table, fold
 from rewards.sql.sqlite.cheats import literal
-from rewards.sql.sqlite.schema import identifier, is_own_fault, limit_steps
+from rewards.sql.sqlite.sandbox.connections import identifier
+from rewards.sql.sqlite.schema import is_own_fault, limit_steps
 from rewards.sql.sqlite.snapshot import readable
 
 TABLE_STEPS = 50_000_000

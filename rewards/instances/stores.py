@@ -16,7 +16,8 @@ from conf.errors import QuorumError
 from rewards.carriers import Value
 from rewards.sql.dialect import dialect_named
 from rewards.sql.schema import Column, Table
-from rewards.sql.sqlite.schema import connect_readonly, identifier, is_own_fault, limit_steps
+from rewards.sql.sqlite.sandbox.connections import identifier
+from rewards.sql.sqlite.schema import connect_readonly, is_own_fault, limit_steps
 from rewards.sql.sqlite.snapshot import State, located
 
 EXAMPLES = 4

@@ -12,7 +12,6 @@ from conf.schema.reward import BudgetConfig
 from rewards.sql.dialect import dialect_named
 from rewards.sql.files import engine_of, on_server
 from rewards.sql.growth import DEFAULT, MIB_PER_S, fit_memory_mib, grow_budget, measure_file_mib
-from rewards.sql.growth import MIB as MIB
 from rewards.sql.processes.dispatch import CPU_AGAIN
 
 LEAST_S = {"sqlite": 1.0}

@@ -22,6 +22,7 @@ from rewards.sql.scripts.recognise import decode_head, find_engine, read_head
 from rewards.sql.scripts.rows import is_row_script
 from rewards.tables.folders import (
     ARCHIVE_SUFFIXES,
+    TABLE_SUFFIXES,
     choose_tables,
     has_table,
     is_table_name,
@@ -29,7 +30,6 @@ from rewards.tables.folders import (
     list_archive,
     list_folder,
 )
-from rewards.tables.folders import TABLE_SUFFIXES as TABLE_SUFFIXES
 from rewards.tables.layout import (
     HEAD_BYTES,
     begins_like_table,

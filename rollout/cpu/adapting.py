@@ -9,8 +9,8 @@ from pathlib import Path
 
 import torch
 
-from rollout.cpu.kernel import Adapter, Kernel
-from rollout.cpu.rounded import RoundedMatrix
+from rollout.cpu.kernel import Kernel
+from rollout.cpu.rounded import Adapter, RoundedMatrix
 from rollout.weights.handle import LEFT, RIGHT, SharedMemoryHandle
 from rollout.weights.mapped import MappedWeights
 

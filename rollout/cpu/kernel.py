@@ -7,10 +7,7 @@ from dataclasses import dataclass
 import numpy as np
 import torch
 
-from rollout.cpu.compiler import SOURCE as SOURCE
-from rollout.cpu.compiler import compile_kernel as compile_kernel
-from rollout.cpu.rounded import Adapter as Adapter
-from rollout.cpu.rounded import RoundedMatrix, ThreadPool, rounds_weights
+from rollout.cpu.rounded import Adapter, RoundedMatrix, ThreadPool, rounds_weights
 
 TILE, CHUNK = 32, 32
 """Limits in the C sources: head sizes and block sizes are multiples of the first number, and a key head has at most the

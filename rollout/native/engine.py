@@ -31,8 +31,7 @@ from rollout.native.searches import GREEDY_BELOW, Reply, find_likeliest, sample_
 from rollout.native.shape import Unsupported, read_shape
 from rollout.native.tensors import drop_repeated_head, find_tensors
 from rollout.native.text import TOKENIZER, Vocabulary
-from rollout.native.tree import Cancelled as Cancelled
-from rollout.native.tree import Tree, mark_reply
+from rollout.native.tree import Cancelled, Tree, mark_reply
 from rollout.preflight import check_context, check_model_folder
 
 SAMPLES_BYTES = 2**30

@@ -17,7 +17,6 @@ from rewards.sql.dialect import dialect_of
 from rewards.sql.schema import fold, name_parts
 from rollout.carriers import Prompt
 from rollout.described import DescribedColumn, by_table
-from rollout.stems import ascii_words as ascii_words
 from rollout.stems import words
 
 CUT = "cut_columns.jsonl"

@@ -8,11 +8,9 @@ from collections.abc import Callable, Sequence
 from dataclasses import replace
 from typing import Protocol
 
-from conf.schema.rollout import SPACED as SPACED
 from rewards.carriers import SqlTask
 from rewards.sql.dialect import dialect_of
 from rewards.sql.schema import DatabaseSchema, WholeKey, fold
-from rollout.described import NAMES as NAMES
 from rollout.described import (
     Described,
     DescribedColumn,
@@ -23,9 +21,6 @@ from rollout.described import (
     lower_case,
     whole_keys,
 )
-from rollout.described import RenamedColumn as RenamedColumn
-from rollout.described import one_table as one_table
-from rollout.described import without_comments as without_comments
 from rollout.typed import in_back_quotes, is_shown_whole, write_kind
 
 MAX_COMMENT_CHARS = 200

@@ -19,10 +19,11 @@ from conf.own_data import USUAL
 from conf.schema.root import TrainConfig
 from records.checkpoint import POLICY, step_of
 from records.files import read_rows, write_atomically
+from records.heldout import METRICS
 from records.index.collect import checkpoints
 from records.parent import read_parent
 from records.project_paths import make_relative
-from records.run_folder import METRICS, read_config
+from records.run_folder import read_config
 from trainer.model_folder import link_or_copy
 from trainer.recording.last_lines import find_program
 from trainer.recording.recipe_rate import read_recipe_rate

@@ -25,7 +25,6 @@ from rollout.weights.handle import Incarnation
 from rollout.weights.transport import nccl_environment
 from trainer.batch.pass_limit import PassTrial
 from trainer.batch.sequences import TrainingSequence
-from trainer.learner.allocator import allow_expandable_segments as allow_expandable_segments
 from trainer.learner.allocator import set_up_allocator
 from trainer.learner.spec import LearnerSpec, Rendezvous, UpdateOutcome
 from trainer.weights.sender import reserve_address

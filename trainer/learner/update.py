@@ -18,7 +18,6 @@ from conf.schema.learner import LearnerConfig
 from trainer.batch.pass_limit import choose_budget
 from trainer.batch.sequences import TrainingSequence
 from trainer.learner.packing import PACKERS, PackedBatch
-from trainer.learner.schedule import learning_rate as learning_rate  # programs import it from here too
 from trainer.loss.losses import LossTotals
 from trainer.loss.objective import Statistics
 

@@ -5,9 +5,6 @@ from dataclasses import dataclass, replace
 
 from conf.schema.root import TrainConfig
 from rollout.shape import ModelShape
-from trainer.plan.demands import ANSWERING_BYTES as ANSWERING_BYTES
-from trainer.plan.demands import EXECUTOR_MIB as EXECUTOR_MIB
-from trainer.plan.demands import HELDOUT_TASKS as HELDOUT_TASKS
 from trainer.plan.demands import (
     LIMITS,
     SPARE,
@@ -18,10 +15,6 @@ from trainer.plan.demands import (
     sft_demand,
     worker_demands,
 )
-from trainer.plan.demands import MORE_HOST as MORE_HOST
-from trainer.plan.demands import RAY_GIB as RAY_GIB
-from trainer.plan.demands import REWARD_GIB as REWARD_GIB
-from trainer.plan.demands import engines_of as engines_of
 from trainer.plan.embedding import embed_seconds
 from trainer.plan.estimate import (
     ENGINE_WORK_GIB,

@@ -18,9 +18,10 @@ from records.bucket.lease import read_lease, wait_for_writer
 from records.bucket.store import Bucket, BucketFailed
 from records.bucket.upload import WRITER, Uploads, writer_of
 from records.checkpoint import remove
+from records.heldout import METRICS
 from records.index.collect import checkpoints, list_best_checkpoints
 from records.index.register import open_index
-from records.run_folder import CONFIG, LEDGER, METRICS, is_open
+from records.run_folder import CONFIG, LEDGER, is_open
 from trainer.sft.begun import FILE as BEGUN
 
 _INPUTS = re.compile(rf"/({re.escape(INPUTS)}/[0-9a-f]{{20}})/")

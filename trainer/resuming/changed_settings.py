@@ -19,8 +19,9 @@ from conf.schema.stages import EvaluationConfig, PipelineConfig
 from records.checkpoint import Checkpoint
 from records.comparable import SAMPLED, select_comparable
 from records.files import Json, read_rows
+from records.heldout import METRICS
 from records.identity import Facts, name_contents
-from records.run_folder import CONFIG, METRICS, read_config
+from records.run_folder import CONFIG, read_config
 from records.segments import Segment, read_segments
 from trainer.learner.schedule import learning_rate
 from trainer.learner.spec import LEARNER, META, read_saved

@@ -24,7 +24,6 @@ from rollout.short.learned import seen_joins
 from rollout.tasks.carriers import TaskSet
 from trainer.evaluation.known_questions import known_questions
 from trainer.prepared.searchable import FOUND_QUERIES, list_open_tasks
-from trainer.prepared.searchable import can_search as can_search
 from trainer.search.cache import locate_search
 from trainer.search.databases import Databases
 from trainer.search.find import Searcher

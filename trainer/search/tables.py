@@ -10,7 +10,7 @@ from itertools import combinations
 import numpy as np
 from numpy.typing import NDArray
 
-from rewards.answers.equality import Number, Plain, plain_cell
+from rewards.answers.cells import Number, Plain, plain_cell
 from rewards.carriers import Value
 from rewards.sql.keys import Key, read_keys
 from rewards.sql.probe import Probe

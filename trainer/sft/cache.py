@@ -27,7 +27,7 @@ from conf.schema.rollout import SELECTED
 from conf.schema.root import TrainConfig
 from conf.schema.stages import SFT_IRRELEVANT
 from records.digests import weights_digest
-from records.stage_marks import unfinished as unfinished
+from records.stage_marks import unfinished
 from rewards.answers.equality import RULE
 from rewards.sql.dialect import dialect_of
 from rewards.sql.glossary import file_beside

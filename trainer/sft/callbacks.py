@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any
 from transformers import EarlyStoppingCallback, TrainerCallback
 
 from conf.schema.stages import SftConfig as Settings
-from trainer.sft.corpus import Example
+from trainer.sft.example import Example
 from trainer.sft.progress import ACCURACY, SftProgress
 
 if TYPE_CHECKING:

@@ -28,7 +28,7 @@ from rollout.prompt.tokens import TextEncoder
 from rollout.tasks.carriers import Dropped, DropReason, TaskSet, Trace, WorkedEpisode
 from rollout.tools.calls import BEGIN, END
 from trainer.sft.branches import split_turns
-from trainer.sft.example import Example as Example
+from trainer.sft.example import Example
 from trainer.sft.plain import single_spaced
 from trainer.sft.spellings import LOWER_STYLES, STYLES, Spellings, dealt
 from trainer.sft.transcripts import NotExact, TranscriptWriter, Written, turn_parts

@@ -12,7 +12,7 @@ from math import ceil
 from conf.schema.stages import SftConfig
 from rollout.tasks.mix import put_new_first, weighted_order
 from trainer.batch.tree import tree_size
-from trainer.sft.corpus import Example
+from trainer.sft.example import Example
 
 _BATCHES_PER_POOL = 4
 _NEW_STEPS = 30

@@ -14,7 +14,7 @@ from conf.errors import QuorumError
 from trainer.batch.sequences import TrainingSequence, divide
 from trainer.batch.tree import tree_size
 from trainer.learner.packing import PACKERS, PackedBatch
-from trainer.sft.corpus import Example
+from trainer.sft.example import Example
 
 Packing = Literal["padded", "shared_prefix"]
 WORTH = 0.9

@@ -18,7 +18,7 @@ from trainer.learner.spec import PassTooLarge
 from trainer.learner.state import find_optimizer_state
 from trainer.learner.update import PackedUpdate, Update, all_reduce
 from trainer.loss.losses import LossTotals
-from trainer.sft.corpus import Example
+from trainer.sft.example import Example
 from trainer.sft.packing import Packing, divide_step, list_sequences, packed
 from trainer.sft.progress import LoweredLimit, MemoryChannel
 from trainer.sft.shards import Shards

@@ -9,13 +9,14 @@ import shutil
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 
-from records.carried import Carried, write_carried
+from records.carried import write_carried
 from records.checkpoint import RunState
 from records.files import RecordsNotWritten, write_atomically
 from records.heldout import SFT_HELDOUT, write_evaluations
 from records.identity import Identity
 from records.metrics import Sinks, StepMetrics
 from records.run_folder import SFT_METRICS
+from selection.carried import Carried
 from selection.lookup import Lookup, write_lookup
 from trainer.model_folder import link_or_copy
 from trainer.recording.step_metrics import MemoryWatch

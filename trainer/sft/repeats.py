@@ -11,7 +11,7 @@ from trainer.batch.tree import tree_size
 from trainer.learner.layers import LowerOutputs, count_frozen_layers, runs_layers
 from trainer.learner.policy import Policy
 from trainer.learner.spec import LOWER_OUTPUT_BYTES
-from trainer.sft.corpus import Example
+from trainer.sft.example import Example
 
 
 @contextmanager

@@ -47,7 +47,8 @@ from trainer.sft.cache import (
     working,
 )
 from trainer.sft.checkpoints import name_incoming
-from trainer.sft.corpus import Corpus, Example, build_corpus
+from trainer.sft.corpus import Corpus, build_corpus
+from trainer.sft.example import Example
 from trainer.sft.order import checkpoint_interval, portion_size, steps_of
 from trainer.sft.packing import check_sharing
 from trainer.sft.progress import NO_RUN, MemoryChannel, keeps_base, replay_history

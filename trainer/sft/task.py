@@ -40,8 +40,7 @@ from trainer.learner.spec import LearnerStalled
 from trainer.sft.cache import check_writable, history_of, may_hold, publishing, working
 from trainer.sft.process import Due, import_stage
 from trainer.sft.progress import LoweredLimit, SftProgress, replay_history
-from trainer.sft.ranks import SftLost as SftLost
-from trainer.sft.ranks import SftRanks
+from trainer.sft.ranks import SftLost, SftRanks
 from trainer.workers.kept_processes import find_kept
 from trainer.workers.services import Measured, open_measured
 

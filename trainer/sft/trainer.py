@@ -35,7 +35,7 @@ from trainer.sft.checkpoints import (
     name_checkpoint,
     writing_checkpoint,
 )
-from trainer.sft.corpus import Example
+from trainer.sft.example import Example
 from trainer.sft.offload import HostAdamW
 from trainer.sft.passes import RankPasses, SftPasses
 from trainer.sft.progress import (

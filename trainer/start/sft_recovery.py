@@ -11,7 +11,7 @@ from trainer.grpo.learner_guard import CONSEQUENCES
 from trainer.learner.saved_limit import SavedLimit
 from trainer.learner.spec import LearnerLost, PassTooLarge, SequenceDoesNotFit
 from trainer.sft.progress import SftProgress
-from trainer.sft.task import SftLost
+from trainer.sft.ranks import SftLost
 from trainer.start.recovery import RECOVERABLE
 from trainer.start.resources import RunResources
 

@@ -19,7 +19,7 @@ import psutil
 from conf.output import replace_text
 from conf.terminal import tell_errors
 from records.files import read_rows
-from records.run_folder import METRICS
+from records.heldout import METRICS
 
 FILE = "cost.json"
 POLL_S = 2.0

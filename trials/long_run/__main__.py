@@ -19,7 +19,8 @@ from measure.chaos.ledgers import Consumed, account, read_ledger
 from measure.chaos.scene import TrainerRun, TrialFailed
 from measure.chaos.trial import TRAINER
 from records.files import Json, read_rows
-from records.run_folder import LEDGER, METRICS
+from records.heldout import METRICS
+from records.run_folder import LEDGER
 from trials.long_run.usage import Usage, describe_steps, read_usage
 
 STEPS = 4000

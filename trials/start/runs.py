@@ -14,7 +14,7 @@ from huggingface_hub.constants import HF_HOME
 from conf.logged_process import RunFailed
 from conf.output import replace_text
 from records.files import read_rows
-from records.run_folder import METRICS
+from records.heldout import METRICS
 from trials.start.parts import divide_time
 
 NAME = "timed"

@@ -35,11 +35,12 @@ from operate.jobs.service.served_run import FindRun
 from records.checkpoint import MANIFEST, POLICY, Manifest, read_as, step_of
 from records.events import EVENTS
 from records.files import Json, read_rows
+from records.heldout import METRICS
 from records.index.collect import best_checkpoint, checkpoints
 from records.index.own_row import digest_newest, find_row
 from records.origin import find_origin
 from records.report.run_page import render_report, view
-from records.run_folder import CONFIG, METRICS, REPORT, SFT_METRICS, SUMMARY, read_config
+from records.run_folder import CONFIG, REPORT, SFT_METRICS, SUMMARY, read_config
 from records.run_settings import read_settings
 
 Responses = dict[int | str, dict[str, Any]]

@@ -21,8 +21,7 @@ from conf.schema.embedders import EmbedderConfig
 from conf.schema.embedders import SentenceTransformersEmbedder as SentenceTransformersSettings
 from conf.schema.embedders import TransformersEmbedder as TransformersSettings
 from conf.schema.embedders import VllmEmbedder as VllmSettings
-from rewards.components.memory.pooled import EmbedderUnavailable as EmbedderUnavailable  # programs import it from here
-from rewards.components.memory.pooled import PooledModel
+from rewards.components.memory.pooled import EmbedderUnavailable, PooledModel
 
 Vectors = NDArray[np.float32]
 """An array with one vector in each row."""

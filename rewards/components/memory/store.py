@@ -23,7 +23,7 @@ from numpy.typing import NDArray
 from conf.errors import QuorumError
 from rewards.components.memory.embedders import Embedder, Vectors
 from rewards.components.memory.neighbours import EXACT_LIMIT, ApproximateIndex, ExactIndex, NeighbourIndex
-from rewards.components.memory.trace import VerifiedTrace as VerifiedTrace  # programs import it from here
+from rewards.components.memory.trace import VerifiedTrace
 
 FORMAT = 1
 PER_QUESTION = 8

@@ -23,18 +23,10 @@ from conf.events import FILE_NOTES
 from conf.reading import READING_MARK, Reading, current_reading, reads_as_earlier
 from rewards.sql import files
 from rewards.sql.duckdb.settings import closed
-from rewards.sql.files import (
-    TABLE_SUFFIXES,
-    Stamp,
-    digest,
-    is_single_table,
-    is_table_set,
-    make_own_folder,
-    survey_tables,
-)
+from rewards.sql.files import Stamp, digest, is_single_table, is_table_set, make_own_folder, survey_tables
 from rewards.sql.schema import DatabaseUnreadable, identifier
 from rewards.sql.table_sets import locate_tables
-from rewards.tables.folders import ARCHIVE_SUFFIXES
+from rewards.tables.folders import ARCHIVE_SUFFIXES, TABLE_SUFFIXES
 from rewards.tables.layout import describe_unread, find_common_folder, strip_endings
 from rewards.tables.limits import FileUnreadable, check_size, settings_file
 

@@ -3,9 +3,7 @@
 from collections.abc import Collection, Sequence
 from typing import TypeVar
 
-from rewards.sql.keys import Key as Key
-from rewards.sql.keys import declared_keys as declared_keys
-from rewards.sql.keys import stated_keys as stated_keys
+from rewards.sql.keys import Key
 from rewards.sql.schema import fold
 
 MAX_PATHS = 16

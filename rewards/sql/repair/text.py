@@ -7,8 +7,6 @@ from sqlglot import exp
 from sqlglot.dialects.dialect import Dialect as Grammar
 from sqlglot.tokenizer_core import Token, TokenType
 
-from rewards.quoting import quote_text as quote_text
-
 Span = tuple[int, int]
 """Start and end of a part of the text, as in a slice."""
 Edits = Mapping[Span, str]

@@ -18,7 +18,7 @@ from itertools import count
 from pathlib import Path
 
 from rewards.sql.schema import Column, DatabaseSchema, DatabaseUnreadable, ForeignKey, Kind, Table, fold
-from rewards.sql.sqlite.sandbox.connections import identifier as identifier
+from rewards.sql.sqlite.sandbox.connections import identifier
 from rewards.sql.sqlite.snapshot import State, located, readable, readonly_uri
 
 READ_STEPS = 5_000_000

@@ -15,7 +15,8 @@ from urllib.request import Request, urlopen
 
 import pytest
 
-from operate.jobs.client import JobsClient, auth_headers
+from conf.web.cluster_token import auth_headers
+from operate.jobs.client import JobsClient
 from operate.jobs.head import Head, running_head, start_head, stop_head
 from operate.jobs.submit import submit
 from tests.support.paths import ROOT

@@ -13,8 +13,9 @@ from conf.schema.learner import PretrainedModel
 from conf.schema.rollout import PromptConfig
 from operate.export.gguf import write_gguf
 from operate.export.ollama import make_chat_template
-from records.carried import Carried, write_carried
+from records.carried import write_carried
 from records.model_folder import model_folder
+from selection.carried import Carried
 from tests.support.models.tiny_smollm3 import write_tiny_smollm3
 
 pytestmark = [

@@ -12,8 +12,9 @@ from conf.schema.embedders import SentenceTransformersEmbedder, VllmEmbedder
 from conf.schema.reward import MemoryReward
 from rewards.carriers import SqlTask
 from rewards.components.memory.component import MemoryComponent
-from rewards.components.memory.embedders import Embedder, EmbedderUnavailable, build_embedder
-from rewards.components.memory.store import VerifiedTrace
+from rewards.components.memory.embedders import Embedder, build_embedder
+from rewards.components.memory.pooled import EmbedderUnavailable
+from rewards.components.memory.trace import VerifiedTrace
 
 pytestmark = pytest.mark.integration
 

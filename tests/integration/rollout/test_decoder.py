@@ -9,7 +9,8 @@ import pytest
 import torch
 from transformers import DynamicCache
 
-from rollout.cpu.kernel import Kernel, Matrix, Rows, compile_kernel, project, siblings
+from rollout.cpu.compiler import compile_kernel
+from rollout.cpu.kernel import Kernel, Matrix, Rows, project, siblings
 from rollout.errors import EngineStartFailed
 from tests.support.models.decoder import HIDDEN, VOCABULARY, WIDTH, kernels_model, policy
 

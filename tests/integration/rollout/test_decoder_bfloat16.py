@@ -11,8 +11,9 @@ import torch
 from rollout.cpu import loading
 from rollout.cpu.adapting import SOURCES
 from rollout.cpu.compiler import BFLOAT16, compile_kernel
-from rollout.cpu.kernel import Adapter, Kernel, Matrix, Model, Rows, project
+from rollout.cpu.kernel import Kernel, Matrix, Model, Rows, project
 from rollout.cpu.loading import has_instructions, load_kernel
+from rollout.cpu.rounded import Adapter
 from tests.support.models.decoder import VOCABULARY, WIDTH, angles, kernels_model, policy
 
 pytestmark = [pytest.mark.integration, pytest.mark.skipif(platform.machine() != "x86_64", reason="for x86 alone")]

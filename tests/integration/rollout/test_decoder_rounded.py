@@ -14,8 +14,8 @@ from conf.processor import bfloat16_instructions
 from conf.schema.rollout import EngineConfig, RolloutConfig, SamplingConfig
 from conf.schema.stages import ClusterConfig
 from rollout.cpu.compiler import BFLOAT16, ROUNDED, compile_kernel
-from rollout.cpu.kernel import Adapter, Kernel, Rows, stored_dtype
-from rollout.cpu.rounded import REACH, RoundedHead, ThreadPool, take_rows
+from rollout.cpu.kernel import Kernel, Rows, stored_dtype
+from rollout.cpu.rounded import REACH, Adapter, RoundedHead, ThreadPool, take_rows
 from rollout.launch import ray_workers
 from tests.support.models.decoder import VOCABULARY, WIDTH, kernels_model, policy
 

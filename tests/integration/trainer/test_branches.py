@@ -13,9 +13,10 @@ import torch
 from conf.schema.rollout import EngineConfig, SamplingConfig
 from rollout.collector import Sampled
 from rollout.cpu import drafting
+from rollout.cpu.compiler import compile_kernel
 from rollout.cpu.drafting import Drafting
 from rollout.cpu.draws import Draw, draw_tokens
-from rollout.cpu.kernel import Kernel, compile_kernel
+from rollout.cpu.kernel import Kernel
 from rollout.cpu.passes import Passes, Span
 from rollout.cpu.scheduler import BranchScheduler
 from rollout.drafts import spell_tokens

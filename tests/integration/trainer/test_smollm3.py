@@ -11,13 +11,14 @@ from conf.processes import module_command
 from conf.schema.rollout import PromptConfig
 from conf.schema.root import TrainConfig
 from operate.export.folder import export
-from records.carried import Carried, read_carried, write_carried
+from records.carried import read_carried, write_carried
 from records.trained_run import trained_run
 from rewards.carriers import SqlTask
 from rollout.prompt import PromptRenderer
 from rollout.prompt.light_tokenizer import LightTokenizer
 from rollout.prompt.tokenizer import load_tokenizer, open_tokenizer
 from rollout.prompt.whole import MessageWriter
+from selection.carried import Carried
 from tests.support.databases.dogs import write_dogs
 from tests.support.models.tiny_smollm3 import write_tiny_smollm3
 from trainer.model_folder import copy_model

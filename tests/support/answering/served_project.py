@@ -30,7 +30,7 @@ from operate.service.service import Service
 from records.carried import write_carried
 from records.versions import add_version, current_version
 from rewards.sql.dialect import dialect_named
-from rollout.native.engine import Cancelled
+from rollout.native.tree import Cancelled
 from selection.confidence.chance import SIGNS, Confidence
 from selection.lookup import KnownQuestion, Lookup, write_lookup
 from selection.replies import Sampled

@@ -6,7 +6,7 @@ from pathlib import Path
 from typing import Any
 
 from conf.schema.rollout import PromptConfig
-from records.carried import Carried
+from selection.carried import Carried
 from tests.support.answering.chat_server import Reply, Server
 
 MARKUP = "<img src=x onerror=alert(1)>\x1b[2J"

@@ -2,7 +2,7 @@
 
 import random
 
-from trainer.sft.corpus import Example
+from trainer.sft.example import Example
 
 
 def question(rng: random.Random, database: int, *, schema_first: bool = True) -> Example:

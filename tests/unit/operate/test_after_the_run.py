@@ -16,7 +16,8 @@ from conf.schema.reward import RewardConfig
 from operate.ask.__main__ import main
 from operate.ask.model import model_of_run, open_model
 from operate.export.folder import ExportFailed, card, export
-from operate.serve import ServeRefused, check_host, command, environment
+from operate.serve import ServeRefused, command, environment
+from operate.serve_options import check_host
 from records.checkpoint import CheckpointInvalid
 from records.files import RecordsDamaged
 from records.report.run_page import write_report

@@ -16,7 +16,7 @@ from rollout.errors import EngineStartFailed, GenerationFailed, PoolExhausted, W
 from rollout.weights.transport import NCCL_ADVICE, choose_transport, drops_weights
 from trainer.learner.spec import LearnerLost, WrongWeights
 from trainer.plan.choice import EMBEDDER, SHARE
-from trainer.sft.task import SftLost
+from trainer.sft.ranks import SftLost
 
 READY = doctor.Findings(installed={}, obstacles={doctor.GPU: None})
 

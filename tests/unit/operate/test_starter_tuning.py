@@ -7,7 +7,7 @@ from conf.errors import DataError
 from conf.schema.rollout import PromptConfig
 from operate.starter_tuning import LEARNING_RATE, WARMUP_STEPS, read_steps, tune_factors
 from tests.support.models.tiny_qwen2 import tiny_qwen2
-from trainer.sft.corpus import Example
+from trainer.sft.example import Example
 
 NAME = "model.layers.1.mlp.down_proj.weight"
 EXAMPLES = [Example(input_ids=(3, 4, 5, last, 9, 2), prompt_tokens=4, database="one") for last in (6, 7)]

@@ -6,8 +6,9 @@ from pathlib import Path
 import pytest
 import yaml
 
-from records.carried import CARRIED, Carried, read_carried, write_carried
+from records.carried import CARRIED, read_carried, write_carried
 from records.files import RecordsDamaged
+from selection.carried import Carried
 
 SAVED = {
     "data": {"type": "jsonl", "denotation": "relaxed"},

@@ -6,8 +6,8 @@ import pytest
 
 from conf.load import load
 from conf.schema.root import TrainConfig
-from records.carried import CARRIED, Carried, carried_by_training, write_carried
-from selection.carried import RULES_VERSION
+from records.carried import CARRIED, carried_by_training, write_carried
+from selection.carried import RULES_VERSION, Carried
 from selection.weighing import SIGNALS
 
 

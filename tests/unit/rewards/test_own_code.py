@@ -19,7 +19,8 @@ import rewards.ray_start
 from conf import PACKAGES
 from conf.processes import PLACES, ROOT, NoShortFolder, module_command, new_short_folder, room_in, short_folder
 from conf.web.address import is_loopback, keep_from_proxy
-from operate.jobs.client import JobsClient, JobsUnavailable, auth_headers
+from conf.web.cluster_token import auth_headers
+from operate.jobs.client import JobsClient, JobsUnavailable
 from operate.jobs.head import HeadFailed, start_head
 from rewards.ray_start import give_token, ray_folder, start_private_ray
 from rewards.same_code import PACKAGES as COMPARED

@@ -10,7 +10,7 @@ import pytest
 from conf.schema.reward import RewardConfig
 from rewards.carriers import ScoreRequest, SqlTask, plain_answers
 from rewards.client import RewardClient
-from rewards.components.memory.store import VerifiedTrace
+from rewards.components.memory.trace import VerifiedTrace
 from rewards.replica import Memory
 from rewards.sql.executor import ExecutorPool
 from tests.support.workers.local_actors import LocalActor

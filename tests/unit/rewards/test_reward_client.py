@@ -15,7 +15,7 @@ from measure.scaling.cores import simulate
 from records.metrics import StepMetrics
 from rewards.carriers import RewardResult, ScoreRequest, SqlTask, plain_answers
 from rewards.client import RewardClient
-from rewards.components.memory.store import VerifiedTrace
+from rewards.components.memory.trace import VerifiedTrace
 from rewards.replica import LOOKS, ActorFailed, ActorGone, Reply, RewardServerLost
 from rewards.scorer import ScorerStats
 from trainer.recording.step_metrics import reward_server_metrics

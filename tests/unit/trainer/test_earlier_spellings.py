@@ -4,7 +4,7 @@ import asyncio
 
 from conf.schema.learner import LearnerConfig
 from records.checkpoint import CheckpointStore, RunState, finished_checkpoints
-from trainer.learner.update import learning_rate
+from trainer.learner.schedule import learning_rate
 
 
 def test_a_store_keeps_the_checkpoint_that_best_returns(tmp_path):

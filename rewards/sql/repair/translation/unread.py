@@ -7,7 +7,6 @@ from typing import Literal
 
 from sqlglot import exp
 
-from rewards.sql.files import TABLE_SUFFIXES
 from rewards.sql.probe import Probe
 from rewards.sql.profile import ColumnProfile, profile_column
 from rewards.sql.profile.sample import TEXT_TYPE
@@ -26,6 +25,7 @@ from rewards.sql.repair.translation.trees import (
     list_compared,
     name_type,
 )
+from rewards.tables.folders import TABLE_SUFFIXES
 from rewards.tables.settings import advise
 
 Use = Literal["number", "date", "order"]

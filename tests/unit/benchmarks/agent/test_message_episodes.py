@@ -10,12 +10,12 @@ from conf.schema.environment import SqlAgent
 from conf.schema.rollout import PromptConfig, SamplingConfig
 from operate.ask.agent import played, show_episode
 from operate.ask.model import open_model
-from records.carried import Carried
 from rewards.carriers import SqlTask
 from rewards.hosted.endpoint import Choice
 from rewards.sql.executor import ExecutorPool
 from rewards.sql.schema import DatabaseUnreadable
 from rollout.tools.calls import written
+from selection.carried import Carried
 from tests.support.answering.shop_chat import COUNT, carrying, write_shop
 
 QUERY = written("execute_sql", {"sql": COUNT})

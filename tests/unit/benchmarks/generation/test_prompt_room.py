@@ -10,7 +10,8 @@ from conf.load import load
 from conf.own_files import read_command_line
 from conf.schema.benchmark import BirdBenchmark
 from conf.schema.root import TrainConfig
-from records.carried import CARRIED, Carried, carried_by_training
+from records.carried import CARRIED, carried_by_training
+from selection.carried import Carried
 from tests.support.models.tiny_qwen2 import tiny_qwen2
 
 

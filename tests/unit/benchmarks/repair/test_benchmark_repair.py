@@ -18,8 +18,9 @@ from conf.own_files import read_command_line
 from conf.paths import absolute
 from conf.schema.benchmark import BenchmarkConfig, DialogBenchmark, JsonlBenchmark, SpiderBenchmark
 from operate.jobs.progress import read_progress
-from records.carried import Carried, write_carried
+from records.carried import write_carried
 from rewards.sql.schema import DatabaseUnreadable
+from selection.carried import Carried
 from tests.support.answering.chat_server import Reply, Serve
 from tests.support.databases.repair import KENNEL, OWNED, write_database
 

@@ -20,8 +20,8 @@ from conf.web.access import Access, is_loopback, names_listener, usable_token
 from conf.web.address import AddressInUse, check_port
 from conf.web.guard import HttpGuard
 from operate import serve
-from operate.serve import ServeRefused, access, check_options, keys, split
-from operate.serve_options import OPEN_PATHS
+from operate.serve import ServeRefused, access, check_options, split
+from operate.serve_options import OPEN_PATHS, keys
 from rewards.http_proxy import TimedProtocol
 
 LOOPBACK = "127.0.0.1"

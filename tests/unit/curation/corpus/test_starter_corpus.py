@@ -20,11 +20,11 @@ from curation.grow.keys import find_links
 from curation.grow.profile import read_subjects
 from curation.grow.shapes import SHAPES
 from curation.grow.templates import draw_questions
-from records.carried import Carried
 from rewards.sql.executor import ExecutorPool
 from rewards.sql.reader import Reader
 from rollout.linking.near_values import is_near
 from rollout.models.starter import read_about
+from selection.carried import Carried
 
 SCRIPT = """
 CREATE TABLE dog (dog_id INTEGER PRIMARY KEY, name TEXT, breed TEXT, weight REAL, height REAL, birth_date DATE);

@@ -13,7 +13,7 @@ from measure.rewards import gaming
 from measure.rewards.__main__ import main
 from rewards.carriers import Execution, SqlTask, Value, plain_answers
 from rewards.components.memory.component import MemoryComponent
-from rewards.components.memory.store import VerifiedTrace
+from rewards.components.memory.trace import VerifiedTrace
 from rewards.scorer import Scorer
 from rewards.sql.constants import is_constant, reads_table, uses_rows
 from rewards.sql.dialect import dialect_named

@@ -41,7 +41,7 @@ from measure.throughput.workloads import (
 from rollout.prompt import PromptRenderer
 from rollout.shape import ModelShape
 from rollout.tasks.jsonl import read_split
-from trainer.sft.corpus import Example
+from trainer.sft.example import Example
 
 SHAPE = {
     "hidden_size": 4,

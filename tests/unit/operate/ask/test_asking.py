@@ -21,9 +21,9 @@ from operate.ask.many import format_table, read_question_file
 from operate.ask.model import PLAIN, open_model
 from operate.export.folder import export
 from quorum.results import NoAnswer
-from records.carried import Carried
 from records.files import read_rows
 from records.trained_run import NotUsable, trained_run
+from selection.carried import Carried
 from tests.support.answering.served_project import open_client
 from tests.support.runs.finished_run import run  # noqa: F401 (a fixture)
 

@@ -19,14 +19,15 @@ from operate.ask import engine
 from operate.ask.asker import Asker, Question, open_sampler, task_of
 from operate.ask.model import AskedModel, open_model
 from operate.ask.samplers import as_completion
-from records.carried import Carried, write_carried
+from records.carried import write_carried
 from rewards.carriers import SqlTask
 from rollout.cpu.compiler import NotCompiled
 from rollout.native import library, opening
-from rollout.native.engine import Cancelled
+from rollout.native.tree import Cancelled
 from rollout.prompt.tokenizer import open_tokenizer
 from rollout.tasks import TaskSet, Trace
 from rollout.tasks.jsonl import GROWN
+from selection.carried import Carried
 from selection.lookup import KnownQuestion, Lookup, write_lookup
 from selection.weighing import SIGNALS
 from tests.support.databases.dogs import write_dogs

@@ -13,10 +13,10 @@ from conf.schema.reward import BudgetConfig
 from conf.schema.rollout import PromptConfig
 from operate.ask.__main__ import main
 from operate.ask.model import AskedModel, open_model
-from records.carried import Carried
 from rewards.sql.executor import ExecutorPool
 from rewards.sql.query import Query
 from rewards.sql.results import SpooledRows
+from selection.carried import Carried
 from tests.support.answering.served_project import open_client
 from tests.support.databases.repair import write_database
 

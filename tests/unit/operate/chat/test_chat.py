@@ -25,8 +25,9 @@ from operate.chat.exchange import Result
 from operate.chat.opening import open_session
 from operate.chat.replies import Replier
 from operate.chat.session import Session
-from records.carried import Carried, read_carried
+from records.carried import read_carried
 from rollout.tools.calls import written
+from selection.carried import Carried
 from tests.support.answering.shop_chat import BY_CITY, CARRIED, COUNT, LAMPS, carrying, reply, said, write_shop
 from tests.support.paths import ROOT
 from tests.support.prompts.think_templates import PLAIN, tokenizer_of

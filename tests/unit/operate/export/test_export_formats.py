@@ -20,8 +20,8 @@ from operate.export.folder import export
 from operate.export.hub import check_push
 from operate.export.ollama import make_chat_template
 from operate.new.project import Project
-from records.carried import Carried
 from records.trained_run import trained_run
+from selection.carried import Carried
 from tests.support.runs.finished_run import rewrite, run  # noqa: F401 (a fixture)
 from trainer.model_folder import write_model
 

@@ -13,8 +13,9 @@ import operate.jobs.__main__
 from conf.errors import ConfigError, QuorumError
 from conf.load import load
 from conf.schema.root import TrainConfig
+from conf.web.cluster_token import auth_headers
 from operate.jobs.__main__ import continued, resubmit
-from operate.jobs.client import JobInfo, JobsClient, JobsUnavailable, JobUnknown, auth_headers
+from operate.jobs.client import JobInfo, JobsClient, JobsUnavailable, JobUnknown
 from operate.jobs.command import _is_setting
 from operate.jobs.head import Head, running_head
 from operate.jobs.settings import KINDS, prepare, take_address

@@ -28,7 +28,7 @@ from operate.new.questions import check_questions
 from operate.service.app import build_app
 from operate.service.service import Service
 from rewards.sql.executor import ExecutorPool
-from rollout.native.engine import Cancelled
+from rollout.native.tree import Cancelled
 from selection.answer import NoAnswer
 from tests.support.answering.shop_chat import COUNT, carrying, said, write_shop
 

@@ -14,10 +14,11 @@ from conf.reading import current_reading, use_reading
 from conf.schema.root import TrainConfig
 from conf.shipped import ANSWERING, PAIR
 from operate.new.project import Project
-from records.carried import Carried, carried_by_training, read_carried, write_carried
+from records.carried import carried_by_training, read_carried, write_carried
 from records.identity import Identity
 from records.reading import adopt_reading
 from rewards.sql.dialect import dialect_named
+from selection.carried import Carried
 from tests.lanes.parts import RELEASES
 from trainer.resuming.reading import choose_reading
 

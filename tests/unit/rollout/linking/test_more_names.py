@@ -4,10 +4,10 @@ from dataclasses import replace
 
 import pytest
 
-from records.carried import Carried
 from rollout.linking.near_values import is_near
 from rollout.models.starter import read_about
 from rollout.prompt.whole import MessageWriter
+from selection.carried import Carried
 from tests.support.databases.kennel import write_kennel
 
 FEW = Carried.model_validate_json(read_about("smollm2_135m").carried).prompt

@@ -12,9 +12,10 @@ from conf.load import load
 from conf.schema.link import LinkConfig
 from conf.schema.rollout import PromptConfig
 from conf.schema.root import TrainConfig
-from records.carried import Carried, read_carried, write_carried
+from records.carried import read_carried, write_carried
 from rollout.prompt.schema import SchemaReader
 from rollout.prompt.whole import MessageWriter
+from selection.carried import Carried
 from tests.support.databases.selector import WORLDS, dog_task, renderer, write_world
 from trainer.link import link
 from trainer.sft.spellings import LOWER_STYLES, Spellings

@@ -21,10 +21,11 @@ from operate.ask.model import choose_source, open_model
 from operate.export.__main__ import main as export_main
 from operate.models import main
 from operate.starter import _make_adapters, write_starter
-from records.carried import Carried, read_carried, write_carried
+from records.carried import read_carried, write_carried
 from records.model_folder import model_folder, read_choice
 from rollout.models.starter import StarterUnfit, read_about, starter_file
 from rollout.models.summed import COLUMNS, DOWN, MOST_RANK, ROWS, UP, write_sum
+from selection.carried import Carried
 
 CARRIED = Carried(prompt=PromptConfig(language="short", thinking=False))
 

@@ -26,11 +26,12 @@ from rollout.errors import (
     TokenizerMismatch,
 )
 from rollout.native import machine, searches, tree
-from rollout.native.engine import Cancelled, NativeEngine, find_obstacle
+from rollout.native.engine import NativeEngine, find_obstacle
 from rollout.native.library import load_library
 from rollout.native.model import Model
 from rollout.native.shape import read_shape
 from rollout.native.tensors import find_tensors
+from rollout.native.tree import Cancelled
 from tests.support.models.native import END, GREEDY, KINDS, PROMPT, THINK, WORDS, compute_logprobs, write_model
 
 

@@ -10,13 +10,13 @@ from benchmarks.generation.policy import _tell
 from conf.load import load
 from conf.schema.benchmark import BirdBenchmark
 from conf.schema.rollout import PromptConfig
-from operate.ask.samplers import unshown
 from records.run_folder import RunFolder
 from rewards.carriers import SqlTask
 from rewards.sql.sqlite.reads import columns_read
 from rollout.carriers import Prompt
 from rollout.prompt import PromptRenderer
 from rollout.prompt.cut import CutPrompt, cut_prompts, cut_sentence
+from selection.prompted_sampler import unshown
 from tests.support.prompts.word_tokenizer import WordTokenizer
 from trainer.data import PreparedData
 

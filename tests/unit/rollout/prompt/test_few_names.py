@@ -4,10 +4,10 @@ from dataclasses import replace
 
 import pytest
 
-from records.carried import Carried
 from rollout.models.starter import read_about
 from rollout.prompt import PromptRenderer, PromptTooLong
 from rollout.prompt.whole import MessageWriter
+from selection.carried import Carried
 from tests.support.databases.kennel import write_kennel
 from trainer.sft.base_model import train_tokenizer
 

@@ -13,7 +13,7 @@ from benchmarks.carriers import BenchmarkError
 from benchmarks.generation.progress import Progress, template_identity
 from conf.errors import QuorumError
 from conf.schema.rollout import PromptConfig
-from records.carried import CARRIED, Carried, read_carried, write_carried
+from records.carried import CARRIED, read_carried, write_carried
 from rewards.carriers import SqlTask
 from rollout.prompt import PromptRenderer
 from rollout.prompt.dialog import DialogRenderer
@@ -23,6 +23,7 @@ from rollout.prompt.template_files import read_templates, write_trained_template
 from rollout.prompt.whole import MessageWriter
 from rollout.tools.calls import descriptions, written
 from rollout.tools.definitions import TOOLS
+from selection.carried import Carried
 from tests.support.databases.dogs import write_dogs
 from tests.support.prompts.think_templates import PLAIN, QWEN3, tokenizer_of
 from tests.support.runs.saved_settings import begin, resumed

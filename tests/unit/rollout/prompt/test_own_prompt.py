@@ -11,10 +11,11 @@ from conf.schema.prompt_command import PromptCommand
 from conf.schema.rollout import PromptConfig
 from conf.schema.root import TrainConfig
 from operate.prompt import show
-from records.carried import Carried, carried_by_training, read_carried, write_carried
+from records.carried import carried_by_training, read_carried, write_carried
 from rewards.carriers import SqlTask
 from rollout.prompt.dialog import DialogRenderer
 from rollout.prompt.messages import TEMPLATES
+from selection.carried import Carried
 from tests.support.databases.dogs import write_dogs
 from tests.support.prompts.byte_tokenizer import byte_tokenizer
 

@@ -24,7 +24,7 @@ from trainer.learner.logprobs import token_logprobs
 from trainer.learner.policy import Policy
 from trainer.learner.products import has_pairs
 from trainer.learner.storage import narrow_frozen
-from trainer.sft.corpus import Example
+from trainer.sft.example import Example
 from trainer.sft.packing import packed
 from trainer.sft.repeats import keep_lower_outputs
 

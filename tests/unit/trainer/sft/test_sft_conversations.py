@@ -15,7 +15,7 @@ from rollout.tasks.carriers import DataError
 from tests.support.benchmarks.dialogs import NAMES, OLD, layout
 from tests.support.databases.dogs import write_dogs
 from tests.support.databases.selector import dog_task, renderer
-from trainer.sft.corpus import Example
+from trainer.sft.example import Example
 from trainer.sft.order import count_tokens, steps_of
 from trainer.sft.plain import unify_style
 from trainer.sft.spellings import dealt

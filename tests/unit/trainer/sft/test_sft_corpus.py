@@ -26,7 +26,8 @@ from trainer.sft.cache import content_hash, publishing
 from trainer.sft.corpus import answer_text, build_corpus, tokenizer_texts
 from trainer.sft.plain import single_spaced
 from trainer.sft.progress import SftProgress, report_interval
-from trainer.sft.task import Due, SftLost, show, watched
+from trainer.sft.ranks import SftLost
+from trainer.sft.task import Due, show, watched
 
 BARE = PromptConfig(schema_format="compact", template="bare", example_values=0, thinking=False, max_tokens=200)
 

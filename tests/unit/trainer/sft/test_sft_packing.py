@@ -12,7 +12,7 @@ from tests.support.models.tiny_qwen2 import tiny_qwen2
 from tests.support.prompts.sft_question import question
 from trainer.learner.attention import prefix
 from trainer.learner.policy import Policy
-from trainer.sft.corpus import Example
+from trainer.sft.example import Example
 from trainer.sft.order import steps_of
 from trainer.sft.packing import check_sharing, packed
 

@@ -10,7 +10,7 @@ from trainer.learner.attention import prefix
 from trainer.learner.frozen import freeze
 from trainer.learner.fused import fuse
 from trainer.learner.policy import Policy
-from trainer.sft.corpus import Example
+from trainer.sft.example import Example
 from trainer.sft.packing import packed
 from trainer.sft.repeats import keep_lower_outputs
 

@@ -16,8 +16,8 @@ from conf.schema.reward import MemoryReward, RewardConfig
 from conf.schema.root import TrainConfig
 from rewards.builder import check_rewards
 from rewards.components.memory.component import MemoryComponent
-from rewards.components.memory.embedders import EmbedderUnavailable, build_embedder
-from rewards.components.memory.pooled import PooledModel, read_pooling
+from rewards.components.memory.embedders import build_embedder
+from rewards.components.memory.pooled import EmbedderUnavailable, PooledModel, read_pooling
 from rewards.components.memory.trace import VerifiedTrace
 from trainer.plan.demands import other_demands
 from trainer.resuming.saved_settings import with_saved_settings

@@ -15,9 +15,11 @@ from conf.schema.reward import MemoryReward
 from rewards.carriers import SqlTask
 from rewards.components.memory.component import MemoryComponent, bigram_ratio, column_mentions, column_phrases
 from rewards.components.memory.copies import is_copy
-from rewards.components.memory.embedders import EmbedderUnavailable, HashingEmbedder, Vectors, build_embedder, unit_rows
+from rewards.components.memory.embedders import HashingEmbedder, Vectors, build_embedder, unit_rows
 from rewards.components.memory.neighbours import EXACT_LIMIT, ApproximateIndex, ExactIndex, IndexUnavailable
-from rewards.components.memory.store import MemoryStoreInvalid, TraceStore, VerifiedTrace
+from rewards.components.memory.pooled import EmbedderUnavailable
+from rewards.components.memory.store import MemoryStoreInvalid, TraceStore
+from rewards.components.memory.trace import VerifiedTrace
 from tests.support.paths import ROOT
 
 GOOD = (

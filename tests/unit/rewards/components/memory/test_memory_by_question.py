@@ -17,7 +17,8 @@ from measure.rewards.__main__ import main
 from rewards.carriers import SqlTask
 from rewards.components.memory.by_question import NEARNESS, PRIOR, SHARPNESS, count_votes, weigh_traces, word_pairs
 from rewards.components.memory.component import MemoryComponent
-from rewards.components.memory.store import PER_QUESTION, VerifiedTrace
+from rewards.components.memory.store import PER_QUESTION
+from rewards.components.memory.trace import VerifiedTrace
 
 SETTINGS = {"value": "by_question", "same_database": True, "keep_failed": True, "min_reasoning_chars": 0}
 NO_GATE = {"min_words": 1, "min_column_mentions": 0, "min_column_density": 0.0}
