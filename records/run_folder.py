@@ -10,7 +10,6 @@ import json
 import time
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import ExitStack, contextmanager, suppress
-from copy import deepcopy
 from dataclasses import dataclass
 from functools import lru_cache
 from io import StringIO
@@ -24,7 +23,7 @@ from pydantic import TypeAdapter, ValidationError
 from yaml import YAMLError
 
 from conf.errors import QuorumError, first_line
-from conf.moved import moved
+from conf.migration import migrate_settings
 from conf.reading import EARLIER_READING, READING, Reading
 from records.events import EVENTS, EventFile
 from records.files import Json, RecordsDamaged, RowWriter, read_rows, rewind, write_atomically
@@ -332,12 +331,12 @@ def read_summary(path: Path) -> dict[str, Any] | None:
 def read_config(path: Path) -> Json:
     """The complete configuration of a run folder, with absolute paths. Raises RecordsDamaged."""
     try:
-        values = deepcopy(_parse_config((path / CONFIG).read_text(encoding="utf-8")))
+        values = _parse_config((path / CONFIG).read_text(encoding="utf-8"))
     except (OSError, ValueError, RecursionError, YAMLError, OmegaConfBaseException) as error:
         raise RecordsDamaged(f"{path} holds no {CONFIG} that can be read: {' '.join(str(error).split())}") from error
     if not isinstance(values, dict):
         raise RecordsDamaged(f"{path / CONFIG} holds no settings")
-    config: Json = make_absolute(moved(values), path)
+    config: Json = make_absolute(migrate_settings(values), path)
     return follow_copy(config, path) if find_project(path) else config  # earlier releases wrote absolute paths
 
 

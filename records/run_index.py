@@ -17,7 +17,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any, Literal
 
 from conf.errors import QuorumError
-from conf.moved import moved
+from conf.migration import migrate_settings
 from records.files import write_atomically
 from records.project_paths import follow_copy, make_absolute, make_relative
 
@@ -158,7 +158,7 @@ def _row(values: dict[str, Any], home: Path) -> RunRow:
     # sqlite-utils makes a column of text where the first row holds nothing.
     known["wall_s"] = None if known["wall_s"] is None else float(known["wall_s"])
     found = {name: json.loads(known[name]) for name in _JSON}
-    known |= found | {"config": moved(found["config"])}
+    known |= found | {"config": migrate_settings(found["config"])}
     return _follow_copy(RunRow(**known | {name: make_absolute(known[name], home) for name in _PATHS}), home.resolve())
 
 

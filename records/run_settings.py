@@ -6,9 +6,9 @@ schema's default.
 
 from dataclasses import dataclass
 from pathlib import Path
-from typing import Annotated, Any, Literal
+from typing import Any, Literal
 
-from pydantic import BeforeValidator, ConfigDict, ValidationError, create_model
+from pydantic import ConfigDict, ValidationError, create_model
 
 from conf.explain import explain_validation
 from conf.schema.algo import AlgoConfig
@@ -17,7 +17,7 @@ from conf.schema.data import Denotation, MixData, Observations, Taught
 from conf.schema.environment import EnvironmentConfig, PlainAnswer
 from conf.schema.learner import LearnerConfig, ModelConfig
 from conf.schema.reward import BudgetConfig, FormatReward, ServerConfig
-from conf.schema.rollout import EngineConfig, PromptConfig, SamplingConfig, fill_saved_prompt
+from conf.schema.rollout import EngineConfig, PromptConfig, SamplingConfig
 from conf.schema.stages import ClusterConfig, EvaluationConfig, RunConfig
 from records.files import Json, RecordsDamaged
 from records.run_folder import CONFIG, read_config
@@ -78,7 +78,7 @@ class RunSettings:
 
     @property
     def prompt(self) -> PromptConfig:
-        return self._checked("prompt", Annotated[PromptConfig, BeforeValidator(fill_saved_prompt)], {})
+        return self._checked("prompt", PromptConfig, {})
 
     @property
     def environment(self) -> EnvironmentConfig:

@@ -20,6 +20,7 @@ from conf.errors import ConfigError
 from conf.explain import explain_validation, fields_at
 from conf.functions import parse_function
 from conf.hub_data import on_hub
+from conf.migration import WHEN_ABSENT as WHEN_ABSENT
 from conf.moved import moved
 from conf.options import FOLDER, chosen_groups, flat, groups, option_values, settings_of
 from conf.paths import kinds, split_checkpoint
@@ -32,14 +33,6 @@ OF_THE_COMMAND = ("run.dir", "run.name", "resume")
 """The settings by which the run was found. It may have been moved or renamed."""
 _OWN = "the run's own"
 """Stands for a value of thousands of characters."""
-HASHED = {"type": "hashing"}
-WHEN_ABSENT = {
-    "prompt.chat_template": "original",
-    "reward.execution.budget.clock": "present",
-    "reward.execution.budget.follows_size": False,
-    "reward.format.strict": True,
-}
-"""For a run that is older than a setting, the value that behaves as that run did, if it is not the schema's default."""
 
 
 def with_saved_settings(config: TrainConfig, overrides: Sequence[str]) -> TrainConfig:
@@ -60,15 +53,13 @@ def with_saved_settings(config: TrainConfig, overrides: Sequence[str]) -> TrainC
     if not has_rows(folder) and (read_summary(folder) or {}).get("status") == "failed":
         return config
     today, saved = config.model_dump(mode="json"), read_config(folder)
-    for name, value in WHEN_ABSENT.items():
-        if name not in dict(flat(saved)):
-            _put(saved, name, value)
     for name, value in list(_found_paths(saved, today)):
         _put(saved, name, value)
     values = _merged(saved, today, _written(overrides, dict(flat(saved)), dict(flat(today))))
-    if not any("embedder" in override for override in overrides):
+    embedder = saved.get("reward", {}).get("memory", {}).get("embedder")
+    if embedder is not None and not any("embedder" in override for override in overrides):
         # Also where the whole section is written: the run's memory has the vectors of its own embedder.
-        _put(values, "reward.memory.embedder", saved.get("reward", {}).get("memory", {}).get("embedder", HASHED))
+        _put(values, "reward.memory.embedder", embedder)
     try:
         resumed = TrainConfig.model_validate(values)
     except ValidationError as error:

@@ -30,7 +30,7 @@ def warmup_hash(run: Path, tasks: TaskSet) -> str | None:
         [_RECIPE, saved["seed"], {name: used.get(name) or version(name) for name in _LIBRARIES}],
         saved["model"],
         _base_files(saved["model"].get("path")),
-        saved["prompt"],
+        {name: value for name, value in saved["prompt"].items() if name != "chat_template"},  # the migration adds it
         {name: stage.get(name) for name in _STAGE},
     ]
     schemas = SchemaReader(saved["prompt"]["example_values"])

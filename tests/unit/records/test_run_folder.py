@@ -381,7 +381,7 @@ def test_settings_that_have_moved_are_found_in_older_runs(tmp_path: Path) -> Non
     (tmp_path / "config.yaml").write_text(
         "data: {train_limit: 3}\nreward: {execution: {budget: {vm_steps: 5, rows: 7, heap_mib: 9}}}\n"
     )
-    budget = {"rows": 7, "sqlite": {"vm_steps": 5, "heap_mib": 9}}
+    budget = {"rows": 7, "clock": "present", "follows_size": False, "sqlite": {"vm_steps": 5, "heap_mib": 9}}
     assert read_config(tmp_path) == {"data": {"train_size": 3}, "reward": {"execution": {"budget": budget}}}
     (tmp_path / "config.yaml").write_text("data: {train_databases: a, heldout_databases: b}\n")
     folders = {"train_database_folder": "a", "heldout_database_folder": "b"}

@@ -1,0 +1,79 @@
+"""Brings what an earlier release stored into today's form. No other module knows a release.
+
+Each function takes the plain values of one kind of file, as they were parsed, and leaves its argument unchanged. The
+file on disk is never rewritten. Values in today's form pass through as they are, and so do damaged ones, which the
+reader reports.
+"""
+
+from copy import deepcopy
+from typing import Any
+
+Values = dict[str, Any]
+
+RENAMED_SETTINGS = {
+    "warmup": "sft",
+    "data.warmup_size": "data.sft_size",
+    "data.train_limit": "data.train_size",
+    "data.heldout_limit": "data.heldout_size",
+    "data.train_databases": "data.train_database_folder",
+    "reward.execution.budget.vm_steps": "reward.execution.budget.sqlite.vm_steps",
+    "reward.execution.budget.value_bytes": "reward.execution.budget.sqlite.value_bytes",
+    "reward.execution.budget.heap_mib": "reward.execution.budget.sqlite.heap_mib",
+}
+"""Today's name of each setting or section that was saved under another."""
+
+WHEN_ABSENT: Values = {
+    "prompt.chat_template": "original",
+    "reward.execution.budget.clock": "present",
+    "reward.execution.budget.follows_size": False,
+    "reward.format.strict": True,
+    "reward.memory.embedder": {"type": "hashing"},
+}
+"""For a run that is older than a setting, the value that behaves as that run did, if today's default does not."""
+
+
+def migrate_settings(values: Values) -> Values:
+    """Returns the settings of a run's config.yaml with today's names, and with the values of `WHEN_ABSENT`.
+
+    >>> migrate_settings({"warmup": {"steps": 9}, "prompt": {}})
+    {'prompt': {'chat_template': 'original'}, 'sft': {'steps': 9}}
+    """
+    settings = deepcopy(values)
+    for earlier, present in RENAMED_SETTINGS.items():
+        _rename(settings, earlier, present)
+
+    # This name meant a folder, and means a number of databases today.
+    data = _find_section(settings, "data")
+    if data is not None and isinstance(data.get("heldout_databases"), str):
+        _rename(settings, "data.heldout_databases", "data.heldout_database_folder")
+
+    for name, value in WHEN_ABSENT.items():
+        section_name, _, key = name.rpartition(".")
+        section = _find_section(settings, section_name)
+        if section is not None:
+            section.setdefault(key, deepcopy(value))
+    return settings
+
+
+def _find_section(values: Values, name: str) -> Values | None:
+    """Returns the section with this dotted name, or None. The empty name means `values` itself."""
+    section: Any = values
+    for key in filter(None, name.split(".")):
+        section = section.get(key) if isinstance(section, dict) else None
+    return section if isinstance(section, dict) else None
+
+
+def _rename(values: Values, earlier: str, present: str) -> None:
+    """Moves a value from one dotted name to another, in place."""
+    section_name, _, key = earlier.rpartition(".")
+    section = _find_section(values, section_name)
+    if section is None or key not in section:
+        return
+
+    *parents, present_key = present.split(".")
+    target = values
+    for parent in parents:
+        if not isinstance(target.get(parent), dict):
+            target[parent] = {}
+        target = target[parent]
+    target[present_key] = section.pop(key)
