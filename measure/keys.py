@@ -19,7 +19,6 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 
 from conf.events import FILE_NOTES
-from conf.reading import EARLIER_READING, READING, Reading, restoring_reading, use_reading
 from conf.terminal import aligned, say
 from rewards.sql.dialect import dialect_named
 from rewards.sql.keys import Key, declared_keys, read_keys
@@ -27,7 +26,6 @@ from rewards.sql.repair.keys import describe_key
 from rewards.sql.schema import DatabaseUnreadable, identifier
 
 HALVES = ("development", "aside")
-READINGS = (EARLIER_READING, READING)
 LABELS = Path(__file__).parents[1] / "docs" / "results" / "keys.json"
 SQLITE, DUCKDB = dialect_named("sqlite"), dialect_named("duckdb")
 
@@ -99,15 +97,13 @@ def _write_key(database: Path, key: Key) -> str:
     return f"{database.stem}: {describe_key(key).lower()}"
 
 
-def infer(folder: Path, reading: Reading) -> Sequence[Key]:
+def infer(folder: Path) -> Sequence[Key]:
     """A folder that is refused has no keys, and is named."""
-    with restoring_reading():
-        use_reading(reading)
-        try:
-            return read_keys(str(folder), DUCKDB)
-        except DatabaseUnreadable as error:
-            say(f"reading {reading}: {error}")
-            return ()
+    try:
+        return read_keys(str(folder), DUCKDB)
+    except DatabaseUnreadable as error:
+        say(str(error))
+        return ()
 
 
 def main() -> None:
@@ -122,18 +118,17 @@ def main() -> None:
     labels = dict.fromkeys(labelled["true"], True) | dict.fromkeys(labelled["false"], False)
 
     databases = list_databases(arguments.data, arguments.half)
-    results: dict[str, dict[str, list[str]]] = {reading: {} for reading in READINGS}
+    results: dict[str, list[str]] = {}
     with TemporaryDirectory(prefix="quorum-keys-") as scratch:
         for database in databases:
             folder = write_folder(database, Path(scratch, database.stem))
-            for reading in READINGS:
-                for outcome, keys in score(database, infer(folder, reading), labels).items():
-                    results[reading].setdefault(outcome, []).extend(keys)
+            for outcome, keys in score(database, infer(folder), labels).items():
+                results.setdefault(outcome, []).extend(keys)
     if arguments.output:
         arguments.output.write_text(json.dumps(results, indent=1))
-    header = ["reading", "databases", "obeyed", "of these found", "found", "false", "of these unlabelled"]
-    rows = [[reading, str(len(databases)), *_summarise(keys)] for reading, keys in results.items()]
-    sys.stdout.writelines(f"{line}\n" for line in aligned([header, *rows]))
+    header = ["databases", "obeyed", "of these found", "found", "false", "of these unlabelled"]
+    row = [str(len(databases)), *_summarise(results)]
+    sys.stdout.writelines(f"{line}\n" for line in aligned([header, row]))
 
 
 def _summarise(keys: dict[str, list[str]]) -> list[str]:

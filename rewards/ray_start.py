@@ -25,8 +25,6 @@ import psutil
 
 from conf.errors import QuorumError, Terminated
 from conf.processes import ROOT, room_in, short_folder
-from conf.reading import VARIABLE as READING_VARIABLE
-from conf.reading import current_reading
 from rewards.same_code import variables
 
 OBJECT_STORE_BYTES = 512 * 2**20
@@ -92,9 +90,8 @@ def start_private_ray(cpus: int, *, metrics: bool = False) -> None:
 def connect_ray(address: str) -> None:
     """Connects to a running cluster. Raises RayUnavailable."""
     patience = {KEEPALIVE: os.environ.setdefault(KEEPALIVE, str(KEEPALIVE_MS))}
-    reading = {READING_VARIABLE: current_reading()}
     _hide_worker_warning()
-    _init(f"at {address}", address=address, runtime_env={"env_vars": variables() | patience | reading})
+    _init(f"at {address}", address=address, runtime_env={"env_vars": variables() | patience})
 
 
 @cache

@@ -14,7 +14,6 @@ from hashlib import blake2b, file_digest
 from pathlib import Path
 from typing import IO
 
-from conf.reading import EARLIER_READING, Reading, current_reading, reads_as_earlier
 from conf.server_address import SERVERS
 from rewards.sql.schema import DatabaseUnreadable
 from rewards.sql.scripts.packed import FileUnfit, find_compression, measure_unpacked
@@ -23,12 +22,9 @@ from rewards.sql.scripts.rows import is_row_script
 from rewards.tables.folders import (
     ARCHIVE_SUFFIXES,
     TABLE_SUFFIXES,
-    choose_tables,
     has_table,
-    is_table_name,
     judge_members,
     list_archive,
-    list_folder,
 )
 from rewards.tables.layout import (
     HEAD_BYTES,
@@ -94,8 +90,6 @@ def engine_of(path: str | Path) -> str:
 def is_single_table(file: str | Path) -> bool:
     """Whether a database is one file with one table: by its ending, or for a .txt file by its content."""
     name = str(file)
-    if reads_as_earlier():
-        return is_table_name(name)
     return is_table_file(name) or (is_text_file(name) and holds_table(name))
 
 
@@ -123,18 +117,14 @@ def is_table_set(database: str | Path) -> bool:
     try:
         if not os.path.isdir(database):
             is_archive = str(database).lower().endswith(ARCHIVE_SUFFIXES)
-            return is_archive and _has_table(*located(database), current_reading())
-        if reads_as_earlier():
-            return any(map(is_table_name, list_folder(database)))
+            return is_archive and _has_table(*located(database))
         return bool(find_candidates(list_entries(database), lambda entry: holds_table(os.path.join(database, entry))))
     except (DatabaseUnreadable, FileUnreadable):  # its reader reports that
         return False
 
 
 @lru_cache(maxsize=4096)
-def _has_table(archive: str, stamp: Stamp, reading: Reading) -> bool:
-    if reading == EARLIER_READING:
-        return has_table(archive)
+def _has_table(archive: str, stamp: Stamp) -> bool:
     if not has_table(archive, lambda name: is_table_file(name) or is_text_file(name)):
         return False
     if has_table(archive, is_table_file):
@@ -153,11 +143,7 @@ def _survey_archive(archive: str) -> tuple[list[str], Callable[[str], bool]]:
 
 def survey_tables(table_set: str | Path) -> tuple[list[str], list[str]]:
     """The entries of a folder or archive, and those with tables, as paths from there. Raises FileUnreadable."""
-    is_folder = os.path.isdir(table_set)
-    if reads_as_earlier():
-        entries = list_folder(table_set) if is_folder else list_archive(str(table_set))
-        return entries, choose_tables(table_set, entries)
-    if not is_folder:
+    if not os.path.isdir(table_set):
         entries, is_table = _survey_archive(str(table_set))
         return entries, choose_files(table_set, entries, is_table)
     entries = list_entries(table_set)

@@ -4,7 +4,7 @@ A column refers to another if the other's values are unique and include nearly a
 in any column of ids, so numbers also need names that fit. Texts need none. Two tables that each number
 their own rows have no key in these numbers, though the columns have one name.
 
-A folder of tables gets its keys from set_keys/, unless a run or project of release 0.8.0 reads it.
+A folder of tables gets its keys from set_keys/.
 """
 
 import re

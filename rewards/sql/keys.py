@@ -9,16 +9,11 @@ from collections.abc import Iterable, Iterator, Sequence, Set
 from dataclasses import dataclass, field, replace
 from functools import lru_cache
 
-from conf.reading import reads_as_earlier
-from conf.schema.reward import BudgetConfig
 from rewards.sql.dialect import Dialect
-from rewards.sql.executor import ExecutorPool
 from rewards.sql.files import is_table_set
 from rewards.sql.glossary import Join, stated, undeclared
-from rewards.sql.growth import grow_budget, measure_file_mib
 from rewards.sql.inference import Reference, find_namesakes, find_references
 from rewards.sql.probe import Probe
-from rewards.sql.query import Query
 from rewards.sql.schema import DatabaseSchema, ForeignKey, Table, fold
 from rewards.sql.set_keys.findings import Finding
 
@@ -67,7 +62,7 @@ def read_keys(
     schema = dialect.schema(database)
     found = [*declared_keys(schema), *stated_keys(database, dialect), *_keep_existing(seen, schema)]
     if is_table_set(database):
-        found += _drop_corrected(infer_set_keys(database, dialect), stated_keys(database, dialect))
+        found += _drop_corrected(infer_set_keys(database), stated_keys(database, dialect))
     elif infer is not None:
         found += infer_keys(schema, infer)
     keys: dict[object, Key] = {}
@@ -85,20 +80,13 @@ def drop_removed(keys: Iterable[Key], database: str, dialect: Dialect) -> tuple[
 
 def _drop_corrected(inferred: Sequence[Key], own: Sequence[Key]) -> Sequence[Key]:
     """Where the user has said what some columns refer to, they refer to nothing else."""
-    if reads_as_earlier():
-        return inferred
     given = {(key.child, frozenset(column for column, _ in key.columns)) for key in own}
     return [key for key in inferred if (key.child, frozenset(column for column, _ in key.columns)) not in given]
 
 
-def has_searched_keys(database: str) -> bool:
-    """Whether set_keys/ has looked at all columns of a database, so that no simpler inference must overrule it."""
-    return not reads_as_earlier() and is_table_set(database)
-
-
 def list_findings(database: str) -> tuple[Finding, ...]:
     """What set_keys/ says of a database; nothing where it does not look. Raises DatabaseUnreadable."""
-    if not has_searched_keys(database):
+    if not is_table_set(database):
         return ()
     from rewards.sql.set_keys.search import find_set_keys  # it imports DuckDB, which other databases do not need
 
@@ -151,14 +139,11 @@ def infer_keys_between(tables: Sequence[Table], probe: Probe) -> tuple[Key, ...]
     return _to_inferred_keys(find_namesakes(tables, probe))
 
 
-def infer_set_keys(table_set: str, dialect: Dialect) -> tuple[Key, ...]:
-    """The keys of a folder or archive, the same for all callers. Raises DatabaseUnreadable."""
-    if has_searched_keys(table_set):
-        return tuple(to_key(found) for found in list_findings(table_set) if not found.objection)
-    budget = grow_budget(BudgetConfig(), table_set, measure_file_mib)
-    query = Query(database=table_set, sql="", budget=budget, dialect=dialect.name)
-    with ExecutorPool(1) as pool:  # it starts no process if the keys of this content are known
-        return infer_keys(dialect.schema(table_set), Probe(query=query, executors=pool))
+def infer_set_keys(table_set: str) -> tuple[Key, ...]:
+    """The keys of a folder or archive. set_keys/ looks at all its columns, so no simpler inference may overrule them.
+    Raises DatabaseUnreadable.
+    """
+    return tuple(to_key(found) for found in list_findings(table_set) if not found.objection)
 
 
 def declared_joins(schema: DatabaseSchema) -> Iterator[Join]:

@@ -8,7 +8,6 @@ import os
 import tempfile
 from pathlib import Path
 
-from conf.reading import current_reading
 from rewards.sql.files import digest, is_single_table, is_table_set, located, make_own_folder, survey_tables
 from rewards.sql.schema import DatabaseUnreadable
 from rewards.tables.file_names import read_names
@@ -20,6 +19,10 @@ def list_tables(table_set: str | Path) -> list[Path]:
     """The file of each table, sorted. Raises DatabaseUnreadable."""
     folder, paths = locate_tables(table_set)
     return [folder / path for path in paths]
+
+
+UNPACKER_VERSION = 1
+"""Raise it when other files of an archive are chosen, so that it is unpacked again."""
 
 
 def locate_tables(table_set: str | Path) -> tuple[Path, list[str]]:
@@ -56,7 +59,7 @@ def find_table_file(database: str, table: str) -> Path | None:
 
 def _unpack(archive: str | Path) -> tuple[Path, list[str]]:
     path, stamp = located(archive)
-    folder = make_own_folder("archives") / f"{digest(path, stamp)}-{current_reading()}"
+    folder = make_own_folder("archives") / f"{digest(path, stamp)}-{UNPACKER_VERSION}"
     # A cleaner of temporary files may remove single ones, and no table must vanish with them.
     index = folder / ".files"
     if index.is_file():

@@ -2,8 +2,7 @@
 
 The profile of the column (profile.py) gives its decimal mark and its form of dates, and tells codes from numbers. A
 column is read in one way, which must fit most of its different texts. A cell that does not fit gives NULL. Units are
-not converted, so a cell with another unit than the column's usual one gives NULL too. The earlier reading
-(conf/reading.py) has neither measures.py nor directions.py.
+not converted, so a cell with another unit than the column's usual one gives NULL too.
 """
 
 import re
@@ -14,7 +13,6 @@ from datetime import date
 from decimal import Decimal
 from functools import partial
 
-from conf.reading import reads_as_earlier
 from rewards.tables.dates import DateForm
 from rewards.tables.directions import find_direction
 from rewards.tables.forms import MISSING
@@ -22,7 +20,7 @@ from rewards.tables.measures import find_any_measure, find_usual_tail, plan_read
 from rewards.tables.notation import read_number
 from rewards.tables.partial_dates import read_partial_date
 from rewards.tables.profile import SAMPLED_CHARS, profile_cells
-from rewards.tables.quantities import Quantity, find_among_words, find_measure
+from rewards.tables.quantities import find_among_words
 from rewards.tables.settings import TableSettings
 
 Derived = int | float | date | None
@@ -165,8 +163,6 @@ def _find_pairs(texts: Sequence[str], settings: TableSettings) -> Derivation | N
     has_pair = any(_PAIR.fullmatch(_drop_remark(text)) for text in texts)
     if not (has_pair and _fits_most(_read_pair, texts)):
         return None
-    if reads_as_earlier():
-        return Derivation(suffixes=("first", "second"), reader=_read_pair)
     has_unit = find_usual_tail([_cut_tail(text) for text in texts])
     return Derivation(suffixes=("first", "second"), reader=partial(_read_range, has_unit))
 
@@ -199,14 +195,14 @@ def _read_pair(text: str) -> Parts:
 
 
 def _find_directions(texts: Sequence[str], settings: TableSettings) -> Derivation | None:
-    read = None if reads_as_earlier() else find_direction([_drop_remark(text) for text in texts])
+    read = find_direction([_drop_remark(text) for text in texts])
     if read is None:
         return None
     return Derivation(suffixes=("number",), reader=lambda text: _to_parts(read(_drop_remark(text))))
 
 
 def _find_numbers(texts: Sequence[str], settings: TableSettings) -> Derivation | None:
-    find = find_measure if reads_as_earlier() else find_any_measure
+    find = find_any_measure
     if not _fits_most(find, texts):
         find = find_among_words
     if not _fits_most(find, texts):
@@ -219,8 +215,6 @@ def _find_numbers(texts: Sequence[str], settings: TableSettings) -> Derivation |
     marks = {_find_mark(amounts, TableSettings(decimal=decimal)) for decimal in ("point", "comma")}
     is_open = len(marks) > 1 and any(re.search("[.,][0-9]", amount) for amount in amounts)
     choices = ("decimal: point", "decimal: comma") if is_open and not settings.decimal else ()
-    if reads_as_earlier():
-        return Derivation(suffixes=("number",), reader=partial(_read_quantity, find, unit, mark), choices=choices)
     read = plan_reading(texts, find, _drop_remark, partial(_read_amount, mark))
     return Derivation(suffixes=("number",), reader=lambda text: _to_parts(read(text)), choices=choices)
 
@@ -229,14 +223,6 @@ def _find_mark(amounts: Sequence[str], settings: TableSettings) -> str:
     if notation := profile_cells("", amounts, settings).notation:
         return notation.mark
     return "," if settings.decimal == "comma" else "."
-
-
-def _read_quantity(find: Callable[[str], Quantity | None], unit: str, mark: str, text: str) -> Parts:
-    quantity = find(_drop_remark(text))
-    if quantity is None or quantity.unit not in ("", unit):
-        return {}
-    number = _read_amount(mark, quantity.amount)
-    return _to_parts(number and number.scaleb(quantity.power))
 
 
 def _read_amount(mark: str, amount: str) -> Decimal | None:

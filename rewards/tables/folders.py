@@ -1,17 +1,16 @@
 """Finds the tables of a folder, and unpacks those of a ZIP or tar archive into one.
 
 Of an archive only tables and their settings are written, under paths without `..` and without links. So no member can
-leave the folder. In the earlier reading (conf/reading.py) they get their bare names, and `choose_tables` decides.
+leave the folder.
 """
 
 import lzma
-import os
 import re
 import shutil
 import tarfile
 import zipfile
 import zlib
-from collections.abc import Callable, Collection, Iterable, Iterator
+from collections.abc import Callable, Collection, Iterator
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from functools import partial
@@ -19,8 +18,7 @@ from pathlib import Path, PurePosixPath
 from stat import S_ISLNK
 from typing import IO
 
-from conf.reading import reads_as_earlier
-from rewards.tables.limits import MAX_BYTES, MAX_TABLES, FileUnreadable
+from rewards.tables.limits import MAX_BYTES, FileUnreadable
 
 TABLE_SUFFIXES = (".csv", ".tsv", ".parquet", ".xlsx")
 """Endings of files with one table, which DuckDB reads."""
@@ -44,36 +42,7 @@ def is_table_name(name: str) -> bool:
     return name.lower().endswith(TABLE_SUFFIXES)
 
 
-def list_folder(folder: str | Path) -> list[str]:
-    """The names of its entries that are not hidden, sorted. Raises FileUnreadable."""
-    try:
-        return sorted(name for name in os.listdir(folder) if not is_hidden(name))
-    except OSError as error:
-        raise FileUnreadable(f"{folder} cannot be read: {error.strerror}") from error
-
-
-def choose_tables(place: str | Path, names: Iterable[str]) -> list[str]:
-    """The names of the files with tables, among those of a folder or archive. Raises FileUnreadable."""
-    tables: dict[str, str] = {}
-    for name in names:
-        if name.lower().endswith(DATABASE_SUFFIXES):
-            raise FileUnreadable(f"{place} holds the database {name}: name that file, or a folder with only tables")
-        if not is_table_name(name):
-            continue
-        if UNWRITABLE.search(name):
-            raise FileUnreadable(f"{place} has the file {name!r}, whose name no table can have: rename it")
-        table = os.path.splitext(name)[0].lower()
-        if table in tables:
-            raise FileUnreadable(f"{place} has two files for one table, {tables[table]} and {name}: rename one")
-        tables[table] = name
-    if not tables:
-        raise FileUnreadable(f"{place} is a folder without a file whose name ends in {', '.join(TABLE_SUFFIXES)}")
-    if len(tables) > MAX_TABLES:
-        raise FileUnreadable(f"{place} has {len(tables):,} tables, and at most {MAX_TABLES:,} are read")
-    return list(tables.values())
-
-
-def has_table(archive: str, is_table: Callable[[str], bool] = is_table_name) -> bool:
+def has_table(archive: str, is_table: Callable[[str], bool]) -> bool:
     """False also for a file that cannot be opened as an archive: the reader of compressed scripts reports that."""
     try:
         return any(is_table(member.name) for member in _read_members(archive))
@@ -95,7 +64,7 @@ def judge_members(archive: str, names: Collection[str], judge: Callable[[IO[byte
 
 
 def list_archive(archive: str) -> list[str]:
-    """Like `list_folder`, for the files at any depth. Raises FileUnreadable."""
+    """The paths of its files that are not hidden, sorted. Raises FileUnreadable."""
     names, size = [], 0
     try:
         for member in _read_members(archive):
@@ -139,7 +108,7 @@ def _read_members(archive: str) -> Iterator[_Member]:
         path = PurePosixPath(member.name.replace("\\", "/"))  # Windows PowerShell writes backslashes
         if not any(map(is_hidden, path.parts)):
             steps = [step for step in path.parts if step.strip("/") not in ("", "..")]
-            yield replace(member, name=path.name if reads_as_earlier() else "/".join(steps))
+            yield replace(member, name="/".join(steps))
 
 
 def _read_zip(archive: str) -> Iterator[_Member]:

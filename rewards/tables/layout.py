@@ -1,7 +1,7 @@
 """Chooses the files with tables in a folder or archive, in the layouts that exports have.
 
 A folder that has tables of its own gains none from a subfolder. A .txt file counts only where nothing else does, and if
-it begins like a table. Paths are relative, with slashes. The earlier reading has `choose_tables` of folders.py.
+it begins like a table. Paths are relative, with slashes.
 """
 
 import csv

@@ -16,7 +16,6 @@ from pathlib import Path
 import duckdb
 from duckdb.sqltypes import DuckDBPyType
 
-from conf.reading import reads_as_earlier
 from rewards.quoting import quote_text
 from rewards.tables.cells import Cells, open_cells
 from rewards.tables.columns import Conventions, Profile, decide_columns, describe_text, find_conventions, list_open
@@ -129,7 +128,7 @@ def _derive(
         return [f"is loaded without its settings: {error}"], False
     if not settings.derive:
         return [], False
-    if settings.dates is None and not reads_as_earlier():
+    if settings.dates is None:
         settings = settings.model_copy(update={"dates": order})
     return add_derived_columns(connection, path, table, scratch, settings), settings.dates is None
 
@@ -196,13 +195,12 @@ def _load_cells(
         markers = find_markers(
             connection, table, source, kept=kept, has_missing=has_missing, beside=beside.missing, file=file
         )
-    if not reads_as_earlier():
-        if markers.by_quotes:
-            connection.execute(f"DROP TABLE {table}")
-            convert(with_bare_nulls(source.scan, markers.by_quotes))
-        apply_markers(connection, table, markers)
+    if markers.by_quotes:
+        connection.execute(f"DROP TABLE {table}")
+        convert(with_bare_nulls(source.scan, markers.by_quotes))
+    apply_markers(connection, table, markers)
     notes = [*cells.notes, *(f"{_CHANGES[name]} ({count:,})" for name, count in converted.counts.items() if count)]
-    notes += describe_markers(path, markers, applied=not reads_as_earlier())
+    notes += describe_markers(path, markers)
     notes += _describe_texts(connection, path, table, settings, converted.notes)
     notes += _find_totals(connection, path, table)
     return _sum_up(notes, converted.profiles, settings, separator, markers)
@@ -274,7 +272,7 @@ def open_table(path: Path, settings: TableSettings) -> Cells:
 
 def _blank_markers(row: list[str]) -> list[str]:
     """A dump has no header, and a NULL in its first row is no name."""
-    return row if reads_as_earlier() else ["" if cell in (*OF_PROGRAMS, "NA") else cell for cell in row]
+    return ["" if cell in (*OF_PROGRAMS, "NA") else cell for cell in row]
 
 
 def _drop_footer(source: Callable[[], Iterable[Row]], count: int) -> Iterator[Row]:

@@ -94,16 +94,12 @@ def apply_markers(connection: duckdb.DuckDBPyConnection, table: str, markers: Ma
         connection.execute(f"UPDATE {table} SET {_quote(column)} = NULL WHERE {_quote(column)} = ?", [marker])
 
 
-def describe_markers(path: Path, markers: Markers, *, applied: bool) -> Iterator[str]:
-    """Notes for the user. `applied` is false in the earlier reading."""
+def describe_markers(path: Path, markers: Markers) -> Iterator[str]:
+    """Notes for the user."""
     for marker, (columns, count) in _by_marker(markers.nulls).items():
-        if applied:
-            advice = advise(path, "missing: []")
-            yield f"has {marker} among the texts of {columns}, read as NULL ({count:,}): if it is a text, {advice}"
-        else:
-            advice = advise(path, f"missing: ['{marker}']")
-            yield f"keeps {marker} in {columns} as a text, as in the model's training ({count:,}): for NULL, {advice}"
-    for marker in markers.by_quotes if applied else ():
+        advice = advise(path, "missing: []")
+        yield f"has {marker} among the texts of {columns}, read as NULL ({count:,}): if it is a text, {advice}"
+    for marker in markers.by_quotes:
         yield f"has {marker} without quotes, which was read as NULL, and within quotes, which stays a text"
     for marker, (columns, count) in _by_marker(markers.texts).items():
         if marker in _LIKELY | OF_PROGRAMS | markers.proven:

@@ -17,7 +17,6 @@ from unicodedata import category, normalize
 
 from conf.errors import QuorumError
 from conf.output import sync_path
-from conf.reading import READING_MARK
 from rewards.sql.examples import MAX_VALUE_CHARS
 from rewards.sql.reader import Reader
 from rewards.sql.schema import Table
@@ -157,14 +156,6 @@ def _write_queries(reader: Reader, rows: int | None) -> Iterator[tuple[tuple[str
             yield (table.name, column.name), sql
 
 
-def _is_of_database(digest: tuple[str] | None, reader: Reader) -> bool:
-    """An index that the earlier reading made of the same files still holds, unless they are now united."""
-    key = reader.dialect.content_key(reader.database)
-    if digest == (key,):
-        return True
-    return digest == (key.removesuffix(READING_MARK),) and not reader.dialect.schema(reader.database).parts
-
-
 class ValueIndex:
     """An open index. Close it after use.
 
@@ -179,7 +170,7 @@ class ValueIndex:
             digest = self._index.execute("SELECT digest FROM source").fetchone()
         except sqlite3.Error as error:
             raise QuorumError(f"{file} is not a value index: {error}") from error
-        if verify and digest != (None,) and not _is_of_database(digest, reader):
+        if verify and digest != (None,) and digest != (reader.dialect.content_key(reader.database),):
             self.close()
             raise QuorumError(f"{reader.database} has changed since {file} was made: remove the index to make it again")
 

@@ -11,14 +11,13 @@ from functools import partial
 
 from sqlglot import exp
 
-from conf.reading import reads_as_earlier
 from rewards.carriers import Execution
 from rewards.sql.executor import ExecutorPool
+from rewards.sql.files import is_table_set
 from rewards.sql.keys import (
     Key,
     declared_keys,
     drop_removed,
-    has_searched_keys,
     infer_keys,
     infer_keys_between,
     list_findings,
@@ -141,8 +140,6 @@ class _Guesser:
 
     def _count_parents(self, keys: Sequence[Key]) -> dict[Key, Key]:
         """The keys whose parents the rows show to be unique, each with a copy that says so."""
-        if reads_as_earlier():
-            return {}
         facts = Facts(catalog=self.catalog, keys=keys, seen=(), probe=self.probe)
         counted = {}
         for key in keys:
@@ -163,7 +160,7 @@ class _Guesser:
             return [key for key in allowed if key.parent not in component_of(key.child, list(links))]
 
         tables = [source.table for source in listed if source.table]
-        if has_searched_keys(database):  # the rows have shown no key, but a name may
+        if is_table_set(database):  # the rows have shown no key, but a name may
             found = keep_bridges(find_named_keys(self.catalog.schema, graph.keys))
         else:
             found = keep_bridges(infer_keys(self.catalog.schema, self.probe))

@@ -6,8 +6,9 @@ from collections.abc import Iterable, Sequence
 from conf.schema.learned import LearnedDatabase, LearnedJoin, read_learned
 from conf.terminal import visible
 from rewards.sql.dialect import Dialect
+from rewards.sql.files import is_table_set
 from rewards.sql.gold_joins import rank_keys, read_selects
-from rewards.sql.keys import Key, drop_removed, has_searched_keys, read_keys
+from rewards.sql.keys import Key, drop_removed, read_keys
 from rewards.sql.schema import DatabaseSchema, fold
 from rollout.short.graph import JoinGraph
 from rollout.short.named_keys import find_named_keys
@@ -51,7 +52,7 @@ def read_graph(learned: str | None, database: str, dialect: Dialect) -> JoinGrap
     """The keys of a database, with what gold queries have shown of them. Raises QuorumError."""
     if learned is None:
         keys = read_keys(database, dialect)
-        named = () if has_searched_keys(database) else find_named_keys(dialect.schema(database), keys)
+        named = () if is_table_set(database) else find_named_keys(dialect.schema(database), keys)
         return JoinGraph(keys=(*keys, *drop_removed(named, database, dialect)))
     known = read_learned(learned)
     seen = [_to_key(join) for join in known.joins]

@@ -7,7 +7,6 @@ from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from difflib import get_close_matches
 
-from conf.reading import reads_as_earlier
 from rewards.carriers import SqlTask
 from rewards.sql.probe import Probe
 from rewards.sql.query import Token
@@ -120,7 +119,7 @@ def find_doubts(task: SqlTask, lookup: Lookup, probe: Probe, review: Review | No
 
     values = review.values if review else lookup.find_values(task)
     missed = find_missed(task, values, tokens, literals)
-    if missed and not reads_as_earlier():
+    if missed:
         scale = find_scale(task.question, values, probe)
         missed = [value for value in missed if value not in scale]
 
@@ -147,11 +146,9 @@ def find_doubts(task: SqlTask, lookup: Lookup, probe: Probe, review: Review | No
 
 
 def _find_repeats(task: SqlTask, lookup: Lookup, probe: Probe, conflicts: Sequence[Conflict]) -> list[str]:
-    """They count against an answer, and not in the choice: a question may mean the repeated rows. The confidence of an
-    earlier project was fitted without them.
-    """
+    """They count against an answer, and not in the choice: a question may mean the repeated rows."""
     is_told = any(conflict.kind in ("repeated total", "copied rows") for conflict in conflicts)
-    if is_told or reads_as_earlier() or lookup.has_line(task, probe.query.sql):
+    if is_told or lookup.has_line(task, probe.query.sql):
         return []
     return describe_repeats(probe)
 

@@ -20,7 +20,6 @@ from pathlib import Path
 import duckdb
 
 from conf.events import FILE_NOTES
-from conf.reading import READING_MARK, Reading, current_reading, reads_as_earlier
 from rewards.sql import files
 from rewards.sql.duckdb.settings import closed
 from rewards.sql.files import Stamp, digest, is_single_table, is_table_set, make_own_folder, survey_tables
@@ -32,8 +31,10 @@ from rewards.tables.limits import FileUnreadable, check_size, settings_file
 
 READ_MIB = 512
 """Memory of a connection that reads a schema, and of one that loads a table, MiB."""
-READER_VERSION = 7
+READER_VERSION = 8
 """Raise it when rewards/tables reads a file in another way, so that tables are loaded again."""
+KEY_MARK = "/0.9.0"
+"""Ends the content key of tables. Stored runs hold such keys, so it is a constant of their format."""
 _SET_ENDING = re.compile(f"(?i)(?<=.)({'|'.join(map(re.escape, (*ARCHIVE_SUFFIXES, *TABLE_SUFFIXES)))})$")
 
 FileState = tuple[Stamp, Stamp | None]
@@ -41,7 +42,7 @@ FileState = tuple[Stamp, Stamp | None]
 settings in place of a log."""
 Tables = tuple[tuple[str, str, FileState], ...]
 """Each table of a set: its path in the set, its file, and the state of that."""
-State = tuple[Reading, FileState | Tables]
+State = FileState | Tables
 
 _refused: dict[tuple[str, State, tuple[str, ...]], str] = {}
 """Why tables were refused. Each question about one would otherwise read it again."""
@@ -52,9 +53,8 @@ logger = logging.getLogger(FILE_NOTES)
 def located(database: str | Path) -> tuple[str, State]:
     """A database's absolute path and its state. Raises DatabaseUnreadable."""
     if is_table_set(database):
-        return os.path.abspath(database), (current_reading(), _locate_tables(database))
-    path, state = _locate_file(database)
-    return path, (current_reading(), state)
+        return os.path.abspath(database), _locate_tables(database)
+    return _locate_file(database)
 
 
 def _locate_tables(table_set: str | Path) -> Tables:
@@ -74,14 +74,13 @@ def _companion(path: str) -> str:
 
 def content_key(database: str | Path) -> str:
     """A name for the content of a database and its log. For a CSV or Parquet file it includes the file's name, because
-    that is the table's name. Tables also have their reading in it. Raises DatabaseUnreadable.
+    that is the table's name. Raises DatabaseUnreadable.
     """
-    reading = "" if reads_as_earlier() else READING_MARK
     if is_table_set(database):
-        return f"tables-{_set_key(_locate_tables(database))}{reading}"
+        return f"tables-{_set_key(_locate_tables(database))}{KEY_MARK}"
     path, (stamp, log) = _locate_file(database)
     if is_single_table(path):
-        return f"table-{_table_key(path, (stamp, log))}-{strip_endings(path)}{reading}"
+        return f"table-{_table_key(path, (stamp, log))}-{strip_endings(path)}{KEY_MARK}"
     return f"duckdb-{digest(path, stamp)}" + ("" if log is None else f"-wal-{digest(f'{path}.wal', log)}")
 
 
@@ -107,7 +106,7 @@ def opened(database: str | Path) -> Iterator[duckdb.DuckDBPyConnection]:
 
 def _loaded(path: str, state: FileState, text: tuple[str, ...]) -> str:
     """The DuckDB file with the rows of a table's file. The table has the file's name without its ending."""
-    known = path, (current_reading(), state), text
+    known = path, state, text
     if known in _refused:
         raise DatabaseUnreadable(_refused[known])
     name, suffix = strip_endings(path), Path(path).suffix.lower()
@@ -127,16 +126,16 @@ def _loaded(path: str, state: FileState, text: tuple[str, ...]) -> str:
 def _load_set(path: str) -> str:
     """The DuckDB file with all tables of a folder or archive."""
     tables = _locate_tables(path)
-    known = path, (current_reading(), tables), ()
+    known = path, tables, ()
     if known in _refused:
         raise DatabaseUnreadable(_refused[known])
     paths = [inner for inner, _, _ in tables]
     folder = Path(tables[0][1].removesuffix(paths[0]))
     name = _SET_ENDING.sub("", os.path.basename(path))  # a table of several files may be named after it
     try:
-        load = partial(_load_each, folder, paths) if reads_as_earlier() else partial(_load_all, folder, paths, name)
+        load = partial(_load_all, folder, paths, name)
         loaded = _load_once(Path(path), (_set_key(tables), name, paths[0]), "table_set", load)
-        _tell_unread(path, current_reading())
+        _tell_unread(path)
     except FileUnreadable as error:
         # Messages name the user's archive, not the folder into which it was unpacked.
         around = "" if folder == Path(path) else find_common_folder(paths)
@@ -155,7 +154,7 @@ def find_date_order(table_set: str) -> str | None:
 
 def _load_once(source: Path, content: tuple[object, ...], name: str, load: Callable[[Path], None]) -> str:
     """The DuckDB file `name` for this content. If there is none, `load` fills a folder as `load_file` does."""
-    key = repr((*content, duckdb.__version__, READER_VERSION, current_reading()))
+    key = repr((*content, duckdb.__version__, READER_VERSION))
     target = make_own_folder("tables") / blake2b(key.encode(), digest_size=16).hexdigest() / f"{name}.duckdb"
     told = target.with_suffix(".json")
     if not (target.is_file() and told.is_file()):
@@ -175,35 +174,17 @@ def _load_all(folder: Path, paths: Sequence[str], name: str, scratch: Path) -> N
     _write_told(scratch, loaded.lines, loaded.dates)
 
 
-def _load_each(folder: Path, paths: Sequence[str], scratch: Path) -> None:
-    """The earlier reading, in which no file knows of another."""
-    lines = []
-    for file in (folder / path for path in paths):
-        try:
-            with tempfile.TemporaryDirectory(dir=scratch) as own:
-                told = _add_table(scratch / "loaded", file, file.stem, Path(own))
-        except duckdb.InvalidInputException as error:
-            raise FileUnreadable(f"{file} cannot be loaded as a table: {_first_line(error)}") from error
-        lines += [f"({file.name}) {line}" for line in told]
-    _write_told(scratch, lines)
-
-
 def load_file(file: Path, name: str, scratch: Path, text: Sequence[str] = ()) -> None:
     """Writes the database `loaded` with the table `name` into an empty folder, and `told`, the lines for the user."""
-    _write_told(scratch, _add_table(scratch / "loaded", file, name, scratch, text))
+    from rewards.tables.load import load_table  # most processes only open databases
+
+    with _connect(scratch / "loaded") as connection:
+        loaded = load_table(connection, file, identifier(name), scratch, text=text)
+    _write_told(scratch, [loaded.summary, *loaded.notes])
 
 
 def _write_told(scratch: Path, lines: Sequence[str], dates: str | None = None) -> None:
     (scratch / "told").write_text(json.dumps({"lines": lines, "dates": dates}), encoding="utf-8")
-
-
-def _add_table(database: Path, file: Path, name: str, scratch: Path, text: Sequence[str] = ()) -> list[str]:
-    """Returns the lines for the user."""
-    from rewards.tables.load import load_table  # most processes only open databases
-
-    with _connect(database) as connection:
-        loaded = load_table(connection, file, identifier(name), scratch, text=text)
-    return [loaded.summary, *loaded.notes]
 
 
 def _connect(database: Path) -> duckdb.DuckDBPyConnection:
@@ -220,7 +201,7 @@ def _tell(file: Path, told: Path) -> None:
 
 
 @cache
-def _tell_unread(table_set: str, reading: Reading) -> None:
+def _tell_unread(table_set: str) -> None:
     for line in describe_unread(*survey_tables(table_set)):
         logger.warning("%s %s", table_set, line)
 

@@ -6,7 +6,6 @@ from dataclasses import replace
 from functools import cached_property, lru_cache
 from pathlib import Path
 
-from conf.reading import current_reading
 from rewards.sql.files import is_table_set, located, on_server
 from rewards.sql.probe import Probe
 from rewards.sql.profile.products import COMPARED_ROWS, Numbers, find_factors
@@ -125,7 +124,7 @@ def _open_profiler(table: Table, probe: Probe) -> _Profiler:
     if is_table_set(database):
         return _keep_profiler(database, table, probe.dialect.content_key(database))
     companions = (settings_file(database), Path(f"{database}-wal"), Path(f"{database}.wal"))
-    state = current_reading(), located(database), *(located(file) for file in companions if file.is_file())
+    state = located(database), *(located(file) for file in companions if file.is_file())
     return _keep_profiler(database, table, state)
 
 

@@ -16,7 +16,6 @@ from dataclasses import dataclass
 from dateutil.parser import parserinfo
 from sqlglot import exp
 
-from conf.reading import reads_as_earlier
 from rewards.sql.dialect import Dialect
 from rewards.sql.probe import Probe
 from rewards.sql.query import ParseFailure
@@ -142,7 +141,7 @@ def _lookup(table: str, column: str, written: str, dialect: Dialect) -> str:
     lowered = ", ".join(f"lower({dialect.quote_text(form)})" for form in forms)
     cell = dialect.cast_to_text(column)
     fits = f"lower({cell}) IN ({lowered})"
-    for cycle in () if reads_as_earlier() else _CYCLES:
+    for cycle in _CYCLES:
         for names in (names for names in cycle if bare.lower() in names):
             # June may be a person, so all texts of the column must be such names.
             every = ", ".join(dialect.quote_text(name) for others in cycle for name in others)

@@ -15,7 +15,6 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 
 from conf.errors import QuorumError
-from conf.reading import current_reading
 from rewards.carriers import Value
 from rewards.sql.dialect import dialect_named
 from rewards.sql.files import make_own_folder
@@ -24,7 +23,7 @@ from rewards.tables.forms import TOTAL
 from rewards.tables.settings import TableSettings
 from rollout.tasks.wtq.files import Cells, TableKey, read_tsv, table_file, unescape
 
-WRITER_VERSION = 3
+WRITER_VERSION = 4
 """Raise it when the same cells give another database, so that the kept ones are written again."""
 NAME_CHARS = 40
 LABEL_COLUMNS = 3
@@ -38,7 +37,7 @@ def prepare_database(root: Path, table: TableKey) -> str:
     temporary files, since `root` may be read-only. Raises QuorumError.
     """
     cells = read_tsv(table_file(root, table))
-    digest = blake2b(json.dumps([WRITER_VERSION, current_reading(), cells]).encode(), digest_size=8).hexdigest()
+    digest = blake2b(json.dumps([WRITER_VERSION, cells]).encode(), digest_size=8).hexdigest()
     try:
         file = make_own_folder("wtq") / f"{'_'.join(table)}-{digest}.sqlite"
         if not file.is_file():

@@ -4,7 +4,6 @@ from collections.abc import Iterator, Sequence
 
 from sqlglot import exp
 
-from conf.reading import reads_as_earlier
 from rewards.words import spoken
 from selection.meaning.data_checks.draft import Draft
 from selection.meaning.data_checks.fields import Field
@@ -68,7 +67,7 @@ def doubt_missing_money(draft: Draft) -> Iterator[str]:
     """A ranking by revenue is none by the stock. Sales may also be counted, so that word is not enough."""
     asked = draft.phrases.said & (TURNOVER - list_terms("sales spend"))
     read = draft.list_fields(draft.tree)
-    if not asked or draft.tree.is_star or reads_as_earlier():  # an earlier project was fitted without this check
+    if not asked or draft.tree.is_star:
         return
     if any(MONEY.intersection(field.terms) or asked.intersection(field.table_terms) for field in read):
         return

@@ -4,7 +4,6 @@ import math
 
 from sqlglot import exp
 
-from conf.reading import reads_as_earlier
 from rewards.carriers import Execution
 from rewards.sql.repair.text import function_name
 from rewards.sql.repair.translation.editor import Editor
@@ -48,7 +47,7 @@ def join_text_and_number(node: exp.Expr, editor: Editor) -> None:
     left, right = node.this, node.args.get("query") or node.expression
     if isinstance(right, exp.Subquery):
         right = only_result(right)
-    if reads_as_earlier() or not (isinstance(left, exp.Column) and isinstance(right, exp.Column)):
+    if not (isinstance(left, exp.Column) and isinstance(right, exp.Column)):
         return
     for text, number in ((left, right), (right, left)):
         span = editor.locate(text)

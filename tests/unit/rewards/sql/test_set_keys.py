@@ -6,12 +6,11 @@ from pathlib import Path
 import pytest
 
 from conf.errors import QuorumError
-from conf.reading import use_reading
 from conf.schema.reward import BudgetConfig
 from operate.ask.keys import describe_keys
 from rewards.sql.dialect import dialect_named
 from rewards.sql.executor import ExecutorPool
-from rewards.sql.keys import list_findings, read_keys
+from rewards.sql.keys import read_keys
 from rewards.sql.query import Query
 from rewards.sql.repair import repair_query
 from rewards.sql.repair.keys import describe_key
@@ -248,23 +247,6 @@ def test_a_key_of_a_database_file_is_removed_too(tmp_path, declared):
         (tmp_path / "shop.semantic.yaml").write_text(text)
         with pytest.raises(QuorumError, match=message):
             read_keys(database, sqlite)
-
-
-@pytest.mark.parametrize(
-    ("tables", "keys"),
-    [
-        (SPRINTS, ["sprint_results.resultId = results.resultId"]),
-        (SHIPPED, ["orders.customer_id = customers.id", "orders.ship_to = customers.name"]),
-        (HARDWARE, []),
-        (make_library(BOOKS[0]), []),
-    ],
-)
-def test_an_earlier_run_keeps_its_keys(write, tables, keys):
-    folder = write(tables)
-    present = list_keys(folder)
-    use_reading("0.8.0")
-    assert list_keys(folder) == keys != present
-    assert list_findings(folder) == ()
 
 
 def test_odd_names_long_cells_and_empty_tables_do_no_harm(write):

@@ -5,7 +5,6 @@ from datetime import date
 import duckdb
 import pytest
 
-from conf.reading import use_reading
 from rewards.tables.derived import find_derivation
 from rewards.tables.derived_columns import SAMPLED_TEXTS
 from rewards.tables.load import load_table
@@ -39,9 +38,7 @@ def derive(written, name="x", **settings):
         ("Ann Lee (14)|Round 3|Euro 2004 qualifying|Route 5 or 6", [14, 3, 2004, None]),
     ],
 )
-@pytest.mark.parametrize("reading", ["0.8.0", "0.9.0"])
-def test_a_text_gives_its_number(written, numbers, reading):
-    use_reading(reading)
+def test_a_text_gives_its_number(written, numbers):
     assert derive(written) == {"number": numbers}
 
 
@@ -90,12 +87,6 @@ def test_a_number_keeps_its_scale_sign_and_unit(written, numbers):
 def test_a_range_keeps_its_scale_and_unit():
     assert derive("1-2 million|500-900") == {"first": [10**6, 500], "second": [2 * 10**6, 900]}
     assert derive("3-5 years|6-9 months|1-2 years") == {"first": [3, None, 1], "second": [5, None, 2]}
-
-
-def test_the_earlier_reading_keeps_its_numbers():
-    use_reading("0.8.0")
-    assert derive("950|1.2K|15K") == {"number": [950, 1.2, 15]}
-    assert derive("12.5° S|3.2° N") == {"number": [12.5, 3.2]}
 
 
 @pytest.mark.parametrize(

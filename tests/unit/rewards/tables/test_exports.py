@@ -9,7 +9,6 @@ import duckdb
 import pytest
 
 from conf.errors import QuorumError
-from conf.reading import use_reading
 from rewards.instances.small import SmallDatabases
 from rewards.sql.dialect import dialect_named
 from rewards.sql.duckdb.files import opened
@@ -291,16 +290,6 @@ def test_the_other_files_decide_an_open_date(write):
     assert rows(shop, "SELECT day FROM refunds") == [("03/04/2024",), ("05/04/2024",)]
 
 
-def test_each_reading_has_its_own_tables_in_one_process(write, caplog):
-    shop = write(YEARS | SIBLINGS | {"drivers.csv": DRIVERS, "a.csv.gz": gzip.compress(ORDERS.encode())})
-    today = offered(shop), DUCKDB.content_key(shop)
-    assert rows(shop, "SELECT count(code) FROM drivers") == [(1,)]
-    use_reading("0.8.0")
-    assert list(offered(shop)) == ["drivers", "orders", "refunds", "sales_2022", "sales_2023", "sales_2024"]
-    assert rows(shop, "SELECT count(code) FROM drivers") == [(3,)]
-    assert rows(shop, "SELECT min(day) FROM refunds") == [("03/04/2024",)]
-    assert "keeps \\N in column 'code' as a text" in caplog.text
-    assert "write `missing: ['\\N']` in drivers.csv.yaml" in caplog.text
-    assert DUCKDB.content_key(shop) != today[1]
-    use_reading("0.9.0")
-    assert (offered(shop), DUCKDB.content_key(shop)) == today
+def test_a_folder_has_the_content_key_that_stored_runs_hold(tmp_path):
+    (tmp_path / "a.csv").write_text("id,code\n1,\\N\n")
+    assert DUCKDB.content_key(str(tmp_path)) == "tables-a5295a6262c78510af00bc18fa53d85c/0.9.0"
