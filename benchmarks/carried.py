@@ -14,14 +14,11 @@ from pydantic import ValidationError
 
 from benchmarks.carriers import BenchmarkError
 from conf.events import Lines, listening
-from conf.reading import use_reading
 from conf.schema.agent import AgentBenchmark
 from conf.schema.benchmark import BenchmarkConfig
 from conf.schema.learner import PretrainedModel
-from conf.shipped import is_shipped
 from conf.terminal import say
 from records.carried import read_carried
-from records.reading import adopt_reading
 from rollout.errors import RolloutError
 from selection.carried import Carried
 from selection.lookup import Lookup, read_lookup
@@ -51,12 +48,6 @@ def carried_by(path: str | None, revision: str | None = None, *, agent: bool = F
     return carried if carried is not None and (carried.environment.type != "none") == agent else None
 
 
-def adopt_model_reading(path: str | None) -> None:
-    """Makes the process read tables as the model at `model.path` was trained. Nothing is downloaded."""
-    if path is not None:
-        adopt_reading(path)
-
-
 def lookup_of(path: str | None, revision: str | None = None) -> Lookup | None:
     """The known questions of the model at `model.path`, if it has some. Raises QuorumError."""
     carried = carried_by(path, revision)
@@ -74,8 +65,6 @@ def apply_carried(config: Config) -> tuple[Config, dict[str, Any] | None]:
     carried = carried_by(config.model.path, config.model.revision, agent=isinstance(config, AgentBenchmark))
     if carried is None:
         return config, None
-    if not is_shipped(str(config.model.path)):  # that of a model on the hub is only known now
-        use_reading(carried.reading)
     offered = _offered(carried, config)
     kept = {name for name in offered if config.is_written(name)}
     if config.is_written("prompt.file") or config.is_written("prompt.template"):  # each chooses the whole text

@@ -10,7 +10,7 @@ from functools import partial
 from pathlib import Path
 from typing import Any, Literal, Protocol
 
-from benchmarks.carried import adopt_model_reading, apply_carried, describe_carried
+from benchmarks.carried import apply_carried, describe_carried
 from benchmarks.carriers import (
     BenchmarkError,
     Prediction,
@@ -33,7 +33,6 @@ from benchmarks.scoring.audit import audit_lines, with_problems
 from benchmarks.scoring.refutation import Compared, refuted_share, with_counterexamples
 from benchmarks.unscored import say_unscored, too_many_unscored
 from conf.load import to_yaml
-from conf.reading import restoring_reading
 from conf.schema.benchmark import BenchmarkConfig, DialogBenchmark, JsonlBenchmark, WtqBenchmark
 from conf.terminal import say, visible
 from records.project_paths import make_yaml_relative
@@ -78,7 +77,6 @@ class Benchmark:
     """More figures for scores.json, and tables for the page and the terminal."""
 
 
-@restoring_reading()  # a contest measures several models in one process
 def run(config: BenchmarkConfig, benchmark: Benchmark) -> int:
     """Writes all files of the run to config.output and prints the scores. Returns the exit code: 1 when gold queries
     are audited and do not all answer their own questions, or when too many questions could not be scored.
@@ -86,7 +84,6 @@ def run(config: BenchmarkConfig, benchmark: Benchmark) -> int:
     Raises BenchmarkError, DataError and RerankerUnusable before anything is generated.
     """
     refuse_results(config.output, generates=config.generates)
-    adopt_model_reading(config.model.path)
     questions = benchmark.load()
     if config.reranker is not None:
         load_reranker(config.reranker, frozenset(question.task.db_id for question in questions.questions))

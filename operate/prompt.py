@@ -23,7 +23,6 @@ from conf.shipped import is_shipped
 from conf.terminal import say, visible
 from records.carried import read_carried
 from records.model_folder import model_folder, read_shipped
-from records.reading import adopt_reading
 from rewards.carriers import SqlTask
 from rewards.sql.files import describe_absence, engine_of
 from rollout.prompt.dialog import DialogRenderer
@@ -37,8 +36,6 @@ _WITHOUT_WEIGHTS = ["*.json", "*.jinja", "*.txt", "*.model"]
 
 def show(config: PromptCommand) -> int:
     """Raises QuorumError."""
-    if config.model.path is not None:
-        adopt_reading(config.model.path)
     tasks = _tasks(config)
     if config.model.path is not None:
         _show_texts(config, config.model.path, tasks)

@@ -53,7 +53,6 @@ from operate.serve_options import (
     sets_only_keys,
     split,
 )
-from records.reading import adopt_reading
 from rollout.models.leftovers import check_files_for_vllm
 from rollout.vllm_parts import cpu_misfit
 
@@ -152,7 +151,6 @@ def _open_asked(arguments: Namespace, more: Sequence[str]) -> Asked:
         raise ServeRefused("--keep-days deletes old questions, which only a project keeps, without --no-feedback")
     if project and not sets_only_keys(more):
         raise ServeRefused(f"vLLM's server does not serve a project: name one of its runs, in {arguments.run}/runs")
-    adopt_reading(arguments.run)
     databases = name_databases(arguments.db, arguments.run if project else None)
     with listening(Lines(say)):
         model = open_named(arguments)

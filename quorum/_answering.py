@@ -37,11 +37,9 @@ class Answering:
     ) -> None:
         from operate.ask.asker import Asker, open_sampler
         from operate.ask.model import open_model
-        from records.reading import adopt_reading
 
         with listening(Lines(say)):
             model = open_model(source, checkpoint, name, served=server is not None, timeout=timeout, fallback=fallback)
-        adopt_reading(source, model.folder)
         sampler = open_sampler(model, seed=seed, server=server)
         self._asker = self._opened.enter_context(closing(Asker(model, sampler, seed=seed)))
         self._model = model

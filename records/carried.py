@@ -1,24 +1,22 @@
 """What a trained model carries: the settings with which it is asked, so that its prompt is the one of its training.
 
-An export, a checkpoint's policy and that of an SFT stage hold them in quorum.json. A run of any release has them in its
-config.yaml. Nothing about a machine is carried: no engine, no path, no database.
+An export, a checkpoint's policy and that of an SFT stage hold them in quorum.json. A run has them in its config.yaml.
+Nothing about a machine is carried: no engine, no path, no database.
 """
 
 import json
-from contextlib import suppress
 from pathlib import Path
 
 from pydantic import ValidationError
 
 from conf.errors import first_line
-from conf.reading import EARLIER_READING, current_reading
 from conf.schema.root import TrainConfig
 from records.checkpoint import MERGED, POLICY
 from records.files import RecordsDamaged, write_atomically
-from records.run_folder import CHECKPOINTS, CONFIG, read_run_reading
+from records.run_folder import CHECKPOINTS, CONFIG
 from records.run_settings import RunSettings, read_settings
 from rollout.prompt.template_files import write_trained_templates
-from selection.carried import RULES_VERSION, Carried
+from selection.carried import Carried
 from selection.weighing import CANDIDATES, SIGNALS, start_weights
 
 CARRIED = "quorum.json"
@@ -44,7 +42,7 @@ def write_carried(folder: Path, carried: Carried) -> None:
     setting is written, so no later default changes it. Raises OSError.
     """
     write_atomically(folder / CARRIED, carried.model_dump_json(indent=1) + "\n")
-    if carried.prompt.chat_template == "fitted":  # an earlier run's SFT stage must keep its tokenizer's digest
+    if carried.prompt.chat_template == "fitted":  # any other policy must keep its tokenizer's digest
         write_trained_templates(folder, carried.prompt)
 
 
@@ -60,7 +58,6 @@ def carried_by_run(settings: RunSettings) -> Carried:
         "budget": settings.budget,
         "environment": settings.environment,
         "history": settings.history,
-        "reading": read_run_reading(settings.file.parent) or EARLIER_READING,
     }
     if settings.saved("evaluation.lookup"):
         values |= {"candidates": settings.candidates or CANDIDATES, "weights": SIGNALS}
@@ -70,30 +67,9 @@ def carried_by_run(settings: RunSettings) -> Carried:
 def carried_by_training(config: TrainConfig) -> Carried:
     """What the policies carry that are trained with `config`."""
     carried = carried_by_run(RunSettings(file=Path(CONFIG), values=config.model_dump(mode="json")))
-    carried = carried.model_copy(update={"reading": current_reading()})
     if carried.weights is None:
         return carried
-    rules: dict[str, object] = {"checks_data": True, "rules_version": RULES_VERSION}
-    continued = _read_continued(config)
-    if continued is not None and continued.weights is not None:
-        rules = {"checks_data": continued.checks_data, "rules_version": continued.rules_version}
-    return carried.model_copy(update={"weights": dict(start_weights(lookup_leads=False)), **rules})
-
-
-def _read_continued(config: TrainConfig) -> Carried | None:
-    """What the project has carried so far; None for a new one. A project keeps its rules when its run is resumed, and
-    in a round of `quorum improve`, which starts from a run beside its own.
-    """
-    runs = Path(config.run.dir)
-    files = sorted((runs / config.run.name / CHECKPOINTS).glob(f"step-*/{POLICY}/{CARRIED}"), reverse=True)
-    if config.model.type == "pretrained":
-        start = Path(config.model.path)
-        if (run := find_run(start)) and run.resolve().parent == runs.resolve():
-            files.append(find_checkpoint(start) / POLICY / CARRIED)
-    for file in files:
-        with suppress(RecordsDamaged):  # a resume reports a damaged checkpoint, and goes on from an earlier one
-            return _read_file(file)
-    return None
+    return carried.model_copy(update={"weights": dict(start_weights(lookup_leads=False))})
 
 
 def find_run(place: Path) -> Path | None:
@@ -120,10 +96,7 @@ def find_checkpoint(folder: Path) -> Path:
 
 def _read_file(file: Path) -> Carried:
     try:
-        carried = Carried.model_validate_json(file.read_text(encoding="utf-8-sig"))
-        if "reading" in carried.model_fields_set:
-            return carried
-        return carried.model_copy(update={"reading": EARLIER_READING})
+        return Carried.model_validate_json(file.read_text(encoding="utf-8-sig"))
     except ValidationError as error:
         first = error.errors()[0]
         reason = ": ".join(filter(None, (".".join(map(str, first["loc"])), first["msg"])))

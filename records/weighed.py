@@ -8,6 +8,7 @@ from pathlib import Path
 from pydantic import TypeAdapter, ValidationError
 
 from conf.errors import first_line
+from conf.migration import migrate_weighed
 from records.files import RecordsDamaged, RecordsNotWritten, read_rows, write_atomically
 from records.statistics.reliability import Rated
 from selection.confidence.weighed import Weighed
@@ -36,7 +37,8 @@ def list_rated(weighed: Weighed) -> list[Rated]:
 def read_weighed(run: Path) -> dict[int, Weighed]:
     """The rows of a run by step; none if it has no look-up. Raises RecordsDamaged."""
     try:
-        return {one.step: one for one in TypeAdapter(list[Weighed]).validate_python(list(read_rows(run / WEIGHED)))}
+        rows = [migrate_weighed(row) for row in read_rows(run / WEIGHED)]
+        return {one.step: one for one in TypeAdapter(list[Weighed]).validate_python(rows)}
     except ValidationError as error:
         raise RecordsDamaged(f"{run / WEIGHED} is damaged ({first_line(error, otherwise='')}): remove it") from error
 

@@ -2,17 +2,9 @@
 
 from typing import Annotated, Any, Literal
 
-from pydantic import (
-    BeforeValidator,
-    Field,
-    FiniteFloat,
-    NonNegativeFloat,
-    NonNegativeInt,
-    SerializerFunctionWrapHandler,
-    model_serializer,
-)
+from pydantic import BeforeValidator, Field, FiniteFloat, NonNegativeFloat, NonNegativeInt, model_validator
 
-from conf.reading import READING, Reading
+from conf.migration import migrate_carried
 from conf.schema.base import Section
 from conf.schema.data import Denotation, Observations
 from conf.schema.environment import EnvironmentConfig, PlainAnswer
@@ -21,9 +13,6 @@ from conf.schema.rollout import PromptConfig, SamplingConfig, fill_saved_prompt
 from conf.schema.stages import EvaluationConfig
 from conf.shipped import DefaultModel
 from selection.confidence.chance import Confidence
-
-RULES_VERSION = 2
-"""Of a new project. 1 is that of release 0.8.0 and earlier ones, which take synthetic questions for the user's."""
 
 
 class LineUp(Section):
@@ -72,12 +61,6 @@ class Carried(Section):
     """The look-up is much better than the model, so its queries also answer where none of the model's runs."""
     confidence: Confidence | None = None
     """For a model with a look-up: how its answers are rated."""
-    checks_data: bool = False
-    """For a model with a look-up: its weights were fitted with the checks of what the columns hold, which then run."""
-    rules_version: Annotated[int, Field(ge=1, le=RULES_VERSION)] = 1
-    """For a model with a look-up: the rules of answering with which it was fitted, and which it keeps."""
-    reading: Reading = READING
-    """The release by whose rules it reads files of tables. A stored file that lacks it means 0.8.0."""
     line_up: LineUp | None = None
     """For a model with a look-up: default models propose too, and their checks hold. None: it answers without them."""
     tables: tuple[str, ...] = ()
@@ -87,16 +70,6 @@ class Carried(Section):
     def usual_candidates(self) -> int:
         """Candidates for a question, unless the user asks for another number."""
         return self.candidates or EvaluationConfig().n
-
-    @property
-    def has_earlier_rules(self) -> bool:
-        """Whether its weights were fitted before release 0.8.0, and so count on the amendments of meaning/earlier."""
-        return self.weights is not None and not self.checks_data
-
-    @property
-    def trusts_synthetic(self) -> bool:
-        """Whether synthetic questions count as evidence of what users ask."""
-        return self.rules_version == 1
 
     @property
     def asks_lookup(self) -> bool:
@@ -110,11 +83,7 @@ class Carried(Section):
         """
         return not self.prompt.thinking
 
-    @model_serializer(mode="wrap")
-    def _omit_unused_weights(self, dump: SerializerFunctionWrapHandler) -> dict[str, Any]:
-        """Earlier releases then still read the file of a model without a look-up."""
-        unused: tuple[str, ...] = ("weights", "lookup_leads", "confidence") if self.weights is None else ()
-        unused += tuple(name for name in ("tables", "checks_data", "line_up") if not getattr(self, name))
-        if self.rules_version == 1:
-            unused += ("rules_version",)
-        return {name: value for name, value in dump(self).items() if name not in unused}
+    @model_validator(mode="before")
+    @classmethod
+    def _migrate(cls, saved: Any) -> Any:
+        return migrate_carried(saved) if isinstance(saved, dict) else saved

@@ -21,7 +21,6 @@ from selection.ballots import Ballot, Entry, cast_ballots, count_votes, list_mod
 from selection.candidate import Context
 from selection.carried import Carried
 from selection.confidence.chance import list_signs
-from selection.evidence import only_supports
 from selection.first_rows import find_oversized, list_oversized, run_first_rows
 from selection.inquiry import Inquiry
 from selection.lookup import Proposal
@@ -80,7 +79,7 @@ def choose(
         learned=first_carried.prompt.database,
         outcomes=inquiry.outcomes,
     )
-    entries = written + [_enter_proposal(proposal, carried) for proposal in proposals]
+    entries = written + [_enter_proposal(proposal) for proposal in proposals]
     ballots = cast(entries)
     if amended := list(amend_ballots(ballots, inquiry, first_carried, changes_meaning=amends)):
         ballots = cast(entries + amended)
@@ -146,14 +145,14 @@ def _read_replies(task: SqlTask, sampled: Sampled, carried: Carried) -> list[Ent
     return entries
 
 
-def _enter_proposal(proposal: Proposal, carried: Carried) -> Entry:
+def _enter_proposal(proposal: Proposal) -> Entry:
     return Entry(
         sql=proposal.sql,
         known=proposal.known.question,
         known_sql=proposal.known.sql,
         probability=proposal.probability,
         likeness=proposal.likeness,
-        only_supports=only_supports(proposal, carried),
+        only_supports=proposal.synthetic,  # it shows the query for its very question, but not what other words mean
     )
 
 

@@ -14,7 +14,7 @@ from selection.ballots import Outcomes
 from selection.carried import Carried
 from selection.confidence.doubts import Doubts, find_doubts, find_missed
 from selection.confidence.stored import describe_ranges, find_lost_column
-from selection.evidence import choose_evidence, has_little_evidence
+from selection.evidence import has_little_evidence
 from selection.lookup import LOOKUP, NO_LOOKUP, Lookup
 from selection.meaning.data_checks.terms import MONEY, list_terms
 from selection.meaning.outline import Outline
@@ -35,7 +35,7 @@ class Inquiry:
         self.outcomes = Outcomes()
         self._carried, self._lookup, self._values = carried, lookup, values
         self._learned = read_learned(carried.prompt.database) if carried.prompt.database else None
-        self.evidence = NO_LOOKUP if carried.line_up else choose_evidence(lookup or NO_LOOKUP, carried)
+        self.evidence = NO_LOOKUP if carried.line_up else (lookup or NO_LOOKUP).without_made
         """The known questions that may decide a doubt. The default models know other words than these have."""
 
     @cached_property
@@ -44,23 +44,17 @@ class Inquiry:
         if self.task.earlier:
             return None
         if self._lookup is not None and self._lookup.known and not self._carried.line_up:
-            return Review(
-                self.task,
-                self.evidence,
-                self.probe,
-                [value for value in self._lookup.find_values(self.task) if value not in self._guesses],
-                checks_data=self._carried.checks_data,
-                earlier_rules=self._carried.has_earlier_rules,
-            )
+            values = [value for value in self._lookup.find_values(self.task) if value not in self._guesses]
+            return Review(self.task, self.evidence, self.probe, values)
         if self._values is None or (self._carried.weights is not None and not self._carried.line_up):
             return None
         names = learn_usage(NO_LOOKUP, self.task).names
         own = (self._lookup or NO_LOOKUP).without_made
-        return Review(self.task, NO_LOOKUP, self.probe, self._values.find(self.task, names), checks_data=True, own=own)
+        return Review(self.task, NO_LOOKUP, self.probe, self._values.find(self.task, names), own=own)
 
     @property
     def has_little_evidence(self) -> bool:
-        return has_little_evidence(self._lookup or NO_LOOKUP, self._carried)
+        return has_little_evidence(self._lookup or NO_LOOKUP)
 
     @property
     def is_large_database(self) -> bool:

@@ -29,7 +29,7 @@ from selection.confidence.doubts import Doubts
 from selection.confidence.rating import add_sources, rate_answer
 from selection.confidence.trust import Trust
 from selection.declining import decline, find_objection
-from selection.evidence import choose_evidence, has_little_evidence, only_supports
+from selection.evidence import has_little_evidence
 from selection.first_rows import find_oversized, keep_warning
 from selection.inquiry import Inquiry
 from selection.late_values import SAMPLING_LINKERS, describe_partial_search
@@ -206,10 +206,10 @@ class Answerer:
         if answer.trust.declined or answer.trust.accepted or isinstance(answer, ReplyWithoutQuery):
             return answer
         lookup = NO_LOOKUP if self.knows_only_names or self.carried.line_up else self.lookup
-        evidence = choose_evidence(lookup, self.carried) if lookup else None
+        evidence = lookup.without_made if lookup else None
         knows_business = self.carried.prompt.linking == "typed"  # the prompt of that starting model
         objection = find_objection(task, answer, evidence, knows_business=knows_business)
-        if objection and lookup and has_little_evidence(lookup, self.carried):
+        if objection and lookup and has_little_evidence(lookup):
             objection = find_objection(task, answer, NO_LOOKUP, knows_business=knows_business)
         return decline(answer, objection) if objection else answer
 
@@ -272,7 +272,7 @@ class Answerer:
         """A proposal that only supports, or conflicts with the question, does not spare the model its replies."""
         if self.carried.line_up:  # the models have shown that they are needed
             return self.count_replies((), n)
-        proposals = [proposal for proposal in proposals if not only_supports(proposal, self.carried)]
+        proposals = [proposal for proposal in proposals if not proposal.synthetic]
         if proposals and (review := inquiry.review):
             proposals = [proposal for proposal in proposals[:1] if not review.find_conflicts(proposal.sql)]
         return self.count_replies(proposals, n)

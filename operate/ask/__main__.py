@@ -45,7 +45,6 @@ from operate.ask.project import find_database
 from operate.ask.trial import Trial, list_offer
 from records.bucket.database import fetch_database
 from records.files import Json
-from records.reading import adopt_reading
 from selection.answer import AMENDED, FROM_LOOKUP, NoAnswer, VotedAnswer
 from selection.confidence.trust import Trust
 
@@ -234,7 +233,6 @@ def _check_arguments(arguments: argparse.Namespace) -> None:
 
 
 def _answer(arguments: argparse.Namespace) -> int:
-    adopt_reading(arguments.run)
     check_database(arguments.db)
     file = arguments.questions
     columns = dict(arguments.column)

@@ -28,7 +28,6 @@ from records.bucket.addresses import is_run_on_service
 from records.carried import CARRIED, carried_by_run, find_checkpoint, find_run, read_carried
 from records.index.collect import checkpoints
 from records.model_folder import has_been_opened, model_folder, needs_download, whole_model
-from records.reading import adopt_reading
 from records.run_folder import CHECKPOINTS
 from records.trained_run import NotUsable, TrainedRun, trained_run
 from records.versions import ROUND, Version, current_version
@@ -50,6 +49,10 @@ ENGINES = {"cpu": EngineConfig(dtype=choose_dtype("cpu"), kv_cache_gib=1.0, bloc
 NOT_LEARNED = (
     "has not learned your database, so it is often wrong: check each query. To train a model on it, run "
     "`quorum new mine --db FILE --questions FILE`, and then `quorum train config=mine/quorum.yaml`"
+)
+OUTDATED = (
+    "calls no answer sure, because its confidence was fitted under other rules of answering. `quorum improve PROJECT` "
+    "fits it again, and so does a new training"
 )
 
 
@@ -171,6 +174,8 @@ def open_model(
         say(f"{source} {NOT_LEARNED}")
     if model.plain:
         say(f"{source} carries no {CARRIED}, so it gets a general prompt, which may not be the one of its training")
+    if (confidence := model.carried.confidence) and confidence.outdated and confidence.calls_sure:
+        say(f"{source} {OUTDATED}")
     if larger and model.is_agent:
         raise NotUsable(f"{source} is an agent, which has no unsure answers for a fallback")
     return replace(model, timeout=timeout, fallback=larger)
@@ -186,17 +191,13 @@ def choose_source(named: str | None, *, has_database: bool) -> str:
 
 
 def open_named(arguments: Namespace, *, served: bool = False) -> AskedModel:
-    """The model of a command line (conf/arguments.py), whose reading of tables the process takes. Raises
-    QuorumError.
-    """
-    model = open_model(
+    """The model of a command line (conf/arguments.py). Raises QuorumError."""
+    return open_model(
         *(arguments.run, arguments.checkpoint, arguments.name),
         served=served,
         timeout=arguments.timeout,
         fallback=dict(arguments.fallback),
     )
-    adopt_reading(arguments.run, model.folder)
-    return model
 
 
 def open_version(project: Path, version: Version) -> AskedModel:

@@ -15,13 +15,11 @@ from operate.chat.replies import Replier
 from operate.chat.session import Session
 from operate.feedback.desk import Desk
 from operate.feedback.kept import DEFAULT_FILE, name_data, open_kept
-from records.reading import adopt_reading
 
 
 def open_session(arguments: Namespace, databases: Sequence[str], *, verb: str) -> Session:
     """Checks the arguments of `quorum chat` or `quorum mcp`. No engine starts. Raises QuorumError."""
     arguments.run = choose_source(arguments.run, has_database=bool(databases))
-    adopt_reading(arguments.run)
     named = name_databases(databases, arguments.run)
     step_in_name = "@" in arguments.run and not os.path.exists(arguments.run)
     if arguments.server and (arguments.checkpoint is not None or step_in_name):

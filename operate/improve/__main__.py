@@ -56,9 +56,7 @@ def _run(arguments: Namespace) -> list[str]:
             raise ConfigError("--list and --back train nothing: leave out the settings, --minutes and --trust")
         return describe_versions(project) if arguments.list else go_back(project, arguments.back)
     from operate.improve.round import improve_project  # slow to import
-    from records.reading import adopt_reading
 
-    adopt_reading(str(project))
     minutes = [f"pipeline.minutes={arguments.minutes}"] if arguments.minutes else []
     with terminable():
         return improve_project(project, [*arguments.settings, *minutes], trust=arguments.trust)

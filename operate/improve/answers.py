@@ -10,13 +10,13 @@ import time
 from collections.abc import Sequence
 from contextlib import closing
 from dataclasses import dataclass
+from importlib.metadata import version
 from pathlib import Path
 
 from pydantic import BaseModel, TypeAdapter, ValidationError
 
 from conf.errors import QuorumError
 from conf.processes import module_command
-from conf.reading import use_reading
 from conf.terminal import tell_errors
 from operate.ask.asker import QUESTIONS_AT_ONCE, Asker, Question, open_sampler
 from operate.ask.model import model_of_run
@@ -55,7 +55,8 @@ def ask_model(
     """By task id, the replies to `tasks`, and to as many of `extra` as fit into `extra_s` seconds. No question is put
     to a model twice. Raises QuorumError, OSError.
     """
-    file = run / f"asked-{step}.json"
+    # Another version of Quorum may choose other queries, and both models of a round must answer by the same rules.
+    file = run / f"asked-{step}-{version('quorum-sql')}.json"
     try:
         kept = _KEPT.validate_json(file.read_bytes())
     except (FileNotFoundError, ValidationError):  # they can be asked again
@@ -81,7 +82,6 @@ def _ask_in_process(request: _Request) -> list[Reply]:
 
 def _answer(request: _Request) -> list[Reply]:
     model, replies = model_of_run(trained_run(request.run, str(request.step))), list[Reply]()
-    use_reading(model.carried.reading)
     questions = [Question(text=text, database=place, evidence=evidence) for text, place, evidence in request.questions]
     with closing(Asker(model, open_sampler(model), VerifiedQuestions(None, None))) as asker:
 

@@ -22,7 +22,6 @@ from curation.folders import write_lines
 from curation.grow.checks import Grown
 from operate.new.questions import Problem, Usable
 from records.project_paths import SETTINGS, name_from
-from records.reading import PROJECT_LINE
 from rewards.sql.budgets import fit_budget
 from rewards.sql.files import describe_absence, on_server
 from rewards.sql.growth import DEFAULT
@@ -37,7 +36,6 @@ TEMPLATE = """\
 #
 # A setting on the command line wins over this file. `quorum train --help` explains all of them.
 # {here} is the folder of this file.
-{reading}
 defaults:
   # {about}
   - experiment: {experiment}
@@ -197,7 +195,6 @@ class Project:
                 f"#   {' '.join(one.splitlines())}" for one in self.commands("A question?", inside=True)
             ),
             here=HERE,
-            reading=PROJECT_LINE,
             about=recipe.about,
             experiment=self.name_experiment(recipe),
             cluster=f"{_CLUSTER[recipe.on_gpu]}cluster: single_gpu\n",

@@ -15,7 +15,6 @@ from pathlib import Path
 
 from conf.errors import QuorumError
 from conf.passwords import without_passwords
-from conf.reading import use_reading
 from conf.schema.data import JsonlData
 from conf.terminal import say, visible
 from operate.ask.agent import execute_query
@@ -135,11 +134,9 @@ class CurrentModel:
             problem = visible(f"version {old.version} goes on answering: {without_passwords(why.strip())}")
             if problem != self.problem:
                 say(f"warning: {problem}")
-        use_reading(self.model.carried.reading)
         self.problem = problem
 
     def _replace(self, model: AskedModel) -> None:
-        use_reading(model.carried.reading)
         old, new = self._replier, self._open(model)
         if model.accelerator == "cpu" or old.model.accelerator == "cpu":
             self._try(new)

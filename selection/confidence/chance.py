@@ -80,6 +80,8 @@ class Confidence(Section):
     of_lookup: "Confidence | None" = None
     """In place of `threshold`: the confidence of the look-up alone, with the threshold that its folds support. A sure
     answer reaches that threshold, and its own chance reaches `target`."""
+    outdated: bool = False
+    """It was fitted under other rules of answering, so its threshold promises nothing, and no answer is sure."""
 
     def estimate(self, signs: Signs) -> float:
         """The chance that an answer is right, to four decimals."""

@@ -12,6 +12,7 @@ from selection.token_limit import CUT_OFF
 DECLINED = "you have marked this question as one that the database cannot answer"
 REPAIRED = "the model's query had to be repaired"
 BEST_GUESS = "this is only a best guess"
+NEEDS_FIT = "this is a good guess, but no answer is sure until `quorum improve` has fitted the confidence again"
 REJECTED = "you have called this query wrong"
 
 
@@ -41,6 +42,8 @@ def rate_answer(
     rated = replace(answer.trust, confidence=chance)
     if answer.is_cut_off:
         return replace(rated, basis=BEST_GUESS, reasons=reasons)
+    if confidence.is_sure(chance, signs) and confidence.outdated:
+        return replace(rated, basis=NEEDS_FIT, reasons=reasons)
     if confidence.is_sure(chance, signs) and hasty:
         return replace(rated, basis="a sure answer needs the usual number of candidates", reasons=reasons)
     if confidence.is_sure(chance, signs):

@@ -13,7 +13,6 @@ they write that of the known "highest price of a lamp":
 5. precedents.py asks whether the known questions have ever gone from such words to such a query (traits.py). If not,
    the query may still answer, but is not sure.
 
-earlier/ has further amendments, only for the projects that were fitted with them.
 contrasts.py goes the other way. It changes one word of a known question, and amends the query: a contrast question.
 The cues are English. Names and usage work in any language.
 """

@@ -30,8 +30,8 @@ class Conflict:
     """What would end it; none if that is not known."""
     places: range = range(0)
     """Of the question's words that the query fails."""
-    operands: tuple[str, ...] = ()
-    """What else the check has found, such as the operator or the column that is asked for. earlier/ reads it."""
+    name: str = ""
+    """For the kind "name": the table or column that the query lacks."""
 
     @property
     def key(self) -> tuple[str, str, str]:
@@ -84,7 +84,7 @@ class Comparison:
         return frozenset(map(stem, [*words, *(first + second for first, second in pairwise(words))]))
 
     def object_to(
-        self, kind: str, places: range, failure: str, edits: Edits | None = None, *, operands: tuple[str, ...] = ()
+        self, kind: str, places: range, failure: str, edits: Edits | None = None, *, name: str = ""
     ) -> Conflict:
         """The query fails these words of the question. `failure` has {} for them."""
         sentence = f"the query {failure.format(repr(self.wording.written(places.start, places.stop)))}"
@@ -95,7 +95,7 @@ class Comparison:
             sentence=sentence,
             edits=edits or {},
             places=places,
-            operands=operands,
+            name=name,
         )
 
     def _locate(self, literal: Literal) -> range | None:
@@ -107,10 +107,10 @@ class Comparison:
         return next((range(at, at + len(run)) for at in starts if self.words[at : at + len(run)] == run), None)
 
 
-def object_to_part(kind: str, part: str, doing: str, *, operands: tuple[str, ...] = ()) -> Conflict:
+def object_to_part(kind: str, part: str, doing: str) -> Conflict:
     """The query does what the question does not ask for."""
     sentence = f"the query {doing}, which the question does not ask for"
-    return Conflict(kind=kind, part=part, sentence=sentence, operands=operands)
+    return Conflict(kind=kind, part=part, sentence=sentence)
 
 
 def _is_value(literal: Literal, value: Mention) -> bool:

@@ -23,11 +23,11 @@ def _is_counted(conflict: Conflict, pair: Comparison, probe: Probe) -> bool:
     names = pair.names
     if (
         conflict.kind != "name"
-        or conflict.operands[0] not in names.declared
+        or conflict.name not in names.declared
         or "count" not in pair.query.calls.values()
     ):
         return False
-    table_name, column_name = names.declared[conflict.operands[0]]
+    table_name, column_name = names.declared[conflict.name]
     table = next(one for one in probe.dialect.schema(probe.query.database).tables if one.name == table_name)
     profile = profile_column(table, next(one for one in table.columns if one.name == column_name), probe)
     is_label = profile.kind in ("identifier", "text") or table.columns[0].name == column_name

@@ -23,12 +23,12 @@ def check_names(pair: Comparison) -> Iterator[Conflict]:
         place = _find_unserved(pair, stem_name(table))
         if place is not None and (_is_subject(pair, place) or not _refers_to(query, pair.stems[place])):
             failure = f"does not read {_escape(names.spell_table(table))}, for {{}}"
-            yield pair.object_to("name", range(place, place + 1), failure, operands=(table,))
+            yield pair.object_to("name", range(place, place + 1), failure, name=table)
     for table in dict.fromkeys(query.tables.values()):
         for column in sorted(f"{table}.{name}" for name in names.of_table[table]):
             if (place := _find_unserved(pair, names.stem_column(column))) is not None:
                 failure = f"lacks {_escape(names.spell(column))}, for {{}}"
-                yield pair.object_to("name", range(place, place + 1), failure, operands=(column,))
+                yield pair.object_to("name", range(place, place + 1), failure, name=column)
 
 
 def check_directions(pair: Comparison) -> Iterator[Conflict]:
@@ -47,7 +47,7 @@ def check_directions(pair: Comparison) -> Iterator[Conflict]:
             others = [column for column in columns if _is_end(names, column, end) and are_alike(names, column, old)]
             if len(others) == 1 and not names.is_time(old):
                 places = range(said[end].start - 1, said[end].stop)
-                yield pair.object_to("direction", places, "goes the other way than {}", operands=(old, others[0]))
+                yield pair.object_to("direction", places, "goes the other way than {}")
 
 
 def _is_end(names: Names, column: str, end: str) -> bool:

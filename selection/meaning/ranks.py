@@ -64,7 +64,7 @@ def check_count_of_rows(pair: Comparison) -> Iterator[Conflict]:
         is_count = value.kind == "number" and value.value.isdecimal() and 1 < int(value.value) < 1000
         if is_count and (value.start in before or value.end in after) and value.value not in numbers:
             places = range(value.start - 1, value.end) if value.start in before else range(value.start, value.end + 1)
-            yield pair.object_to("rows", places, "does not keep the {}", operands=(value.value,))
+            yield pair.object_to("rows", places, "does not keep the {}")
 
     for place, word in enumerate(pair.words):
         if word not in ORDINALS or place in pair.in_texts or not query.extremes:

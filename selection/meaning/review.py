@@ -19,7 +19,6 @@ from selection.lookup.tree import parse_parts
 from selection.meaning.conflict import Comparison, Conflict
 from selection.meaning.cues import find_cues
 from selection.meaning.data_checks import Contents, check_against_data
-from selection.meaning.earlier import add_earlier_edits
 from selection.meaning.excuses import weaken_conflicts
 from selection.meaning.outline import Names, Outline, stem
 from selection.meaning.precedents import learn_precedents
@@ -70,17 +69,13 @@ class Review:
         probe: Probe,
         values: Sequence[Mention] | None = None,
         *,
-        checks_data: bool = False,
-        earlier_rules: bool = False,
         own: Lookup | None = None,
     ) -> None:
-        """`values` are those that the question names; None: the look-up finds them. With `checks_data`, a query is
-        also checked against what the columns hold. `earlier_rules` adds the amendments of earlier/. `own` has the
-        user's queries, which excuse the findings that they have too; None: those of `lookup`.
+        """`values` are those that the question names; None: the look-up finds them. `own` has the user's
+        queries, which excuse the findings that they have too; None: those of `lookup`.
         """
         self._own = own or lookup
         self._own_usage = learn_usage(self._own, task)
-        self._checks_data, self._earlier_rules = checks_data, earlier_rules
         self._task, self._lookup, self._probe = task, lookup, probe
         self._usage = learn_usage(lookup, task)
         self.names = self._usage.names
@@ -153,14 +148,11 @@ class Review:
             pair = Comparison(self._wording, self.values, Outline(sql, self._usage.names))
             conflicts = []
             if pair.query.tokens and not self._lookup.has_line(self._task, sql):
-                conflicts = self._usage.find_conflicts(
-                    pair, earlier_rules=self._earlier_rules, excusing=self._own_usage
-                )
+                conflicts = self._usage.find_conflicts(pair, excusing=self._own_usage)
                 conflicts += [*self._check_terms(pair), *self._check_patterns(pair)]
                 if not self._lookup.known:
                     conflicts = weaken_conflicts(conflicts, pair, self._probe)
-                if self._checks_data:
-                    conflicts = [*self._check_data(pair), *conflicts]
+                conflicts = [*self._check_data(pair), *conflicts]
             self._reviewed[sql] = pair.query, conflicts
         return self._reviewed[sql]
 
@@ -215,8 +207,7 @@ class Review:
             name = literal.text.strip("%")
             examples = ", ".join(map(repr, fitting))
             sentence = f"{name!r} fits several of {self.names.spell(literal.column)}, such as {examples}"
-            conflict = Conflict(kind="pattern", sentence=sentence, operands=(literal.text, *fitting))
-            yield add_earlier_edits(conflict, pair) if self._earlier_rules else conflict
+            yield Conflict(kind="pattern", sentence=sentence)
 
     def _holds_names(self, column: str) -> bool:
         """Whether each known pattern for this column finds one text. Other columns hold lists or descriptions."""

@@ -13,7 +13,6 @@ from selection.lookup.literals import Literal
 from selection.meaning.conditions import check_comparisons, check_negations, check_values
 from selection.meaning.conflict import Comparison, Conflict, object_to_part
 from selection.meaning.cues import Cue, find_cues
-from selection.meaning.earlier import add_earlier_edits, check_dropped_comparisons
 from selection.meaning.names import check_directions, check_doubtful_values, check_names, check_time_asked
 from selection.meaning.outline import Names, Outline, stem
 from selection.meaning.ranks import check_aggregates, check_count_of_rows, check_extremes
@@ -61,13 +60,6 @@ class _Example:
     def conflicts(self) -> frozenset[tuple[str, str, str]]:
         return frozenset(conflict.key for conflict in check_query(self.pair))
 
-    @cached_property
-    def earlier_conflicts(self) -> frozenset[tuple[str, str, str]]:
-        return self.conflicts | {conflict.key for conflict in check_dropped_comparisons(self.pair)}
-
-    def has_conflict(self, conflict: Conflict, *, earlier_rules: bool) -> bool:
-        return conflict.key in (self.earlier_conflicts if earlier_rules else self.conflicts)
-
 
 def check_query(pair: Comparison) -> list[Conflict]:
     """All that the checks find, before any is excused."""
@@ -102,21 +94,15 @@ class Usage:
         self._list_users = lru_cache(maxsize=1_000)(self._find_users)
         self._list_companions = lru_cache(maxsize=10_000)(self._find_companions)
 
-    def find_conflicts(
-        self, pair: Comparison, *, earlier_rules: bool = False, excusing: "Usage | None" = None
-    ) -> list[Conflict]:
-        """Those that speak against the query, one for each word or part. `earlier_rules` adds those of earlier/. The
-        known questions of `excusing` excuse a conflict in place of these.
+    def find_conflicts(self, pair: Comparison, *, excusing: "Usage | None" = None) -> list[Conflict]:
+        """Those that speak against the query, one for each word or part. The known questions of `excusing` excuse a
+        conflict in place of these.
         """
         parts, usage = _list_parts(pair), excusing or self
         found = check_query(pair)
-        if earlier_rules:
-            found += check_dropped_comparisons(pair)
-        found = [own for own in found if not usage._is_usual(own, parts, pair.query, earlier_rules=earlier_rules)]
+        found = [own for own in found if not usage._is_usual(own, parts, pair.query)]
         found += self._check_parts(pair)
         found += self._check_words(pair, parts)
-        if earlier_rules:
-            found = [add_earlier_edits(conflict, pair) for conflict in found]
         distinct: dict[tuple[str, bool], Conflict] = {}
         for conflict in sorted(found, key=lambda conflict: not conflict.edits):
             # "Bottom 3" asks for two things.
@@ -164,7 +150,7 @@ class Usage:
         examples = map(self._read, evenly_spaced(numbers, MOST_EXAMPLES))
         return [example for example in examples if part in example.parts]
 
-    def _is_usual(self, conflict: Conflict, parts: frozenset[str], query: Outline, *, earlier_rules: bool) -> bool:
+    def _is_usual(self, conflict: Conflict, parts: frozenset[str], query: Outline) -> bool:
         """It is judged among all questions with its word or part, and among the likest of these."""
         if conflict.word:
             examples = self._list_sayers(conflict.word)
@@ -179,7 +165,7 @@ class Usage:
         # One line with a fixed year for "the last" is likelier stale than a convention.
         least = 2 if conflict.kind == "fixed time" else 1
         for group in groups:
-            count = sum(example.has_conflict(conflict, earlier_rules=earlier_rules) for example in group)
+            count = sum(conflict.key in example.conflicts for example in group)
             if count >= max(least, USUAL * (len(group) + 1)):
                 return True
         return False
@@ -238,8 +224,7 @@ class Usage:
             if witnesses & name:
                 witnesses = name
             if witnesses and pair.said.isdisjoint(witnesses):
-                tested = query.write(condition)
-                yield object_to_part("usage", part, f"tests {tested}", operands=(tested,))
+                yield object_to_part("usage", part, f"tests {query.write(condition)}")
 
     def _find_witnesses(self, part: str) -> set[str]:
         """The words that a question always has if its query has this part, and that few others have."""

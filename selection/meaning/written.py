@@ -26,7 +26,7 @@ def check_exact_values(pair: Comparison) -> Iterator[Conflict]:
         at = literals[0].at - 1
         operator = _read_operator(pair, value, literals[0])
         if operator and query.word(at) in ("=", *_INEQUALITIES) and query.word(at) != operator:
-            yield pair.object_to("sign", value.places, f"does not test for {operator} {{}}", operands=(operator,))
+            yield pair.object_to("sign", value.places, f"does not test for {operator} {{}}")
 
 
 def check_ranges(pair: Comparison) -> Iterator[Conflict]:
@@ -40,7 +40,7 @@ def check_ranges(pair: Comparison) -> Iterator[Conflict]:
         tested = [literal for literal in query.literals if literal.column in {own.column for own in literals}]
         if len(tested) == 1 and not tested[0].is_text and query.word(tested[0].at - 1) in ("=", *_INEQUALITIES):
             places = range(low.start - 1, high.end)
-            yield pair.object_to("range", places, "tests only one end of {}", operands=(low.value, high.value))
+            yield pair.object_to("range", places, "tests only one end of {}")
 
 
 def check_alternatives(pair: Comparison) -> Iterator[Conflict]:
@@ -56,7 +56,7 @@ def check_alternatives(pair: Comparison) -> Iterator[Conflict]:
         [literal] = literals
         stored = tuple(value.stored.get(literal.column, "") for value in (first, second))
         if all(stored) and query.word(literal.at - 1) == "=" and query.conditions and not pair.list_cues("negation"):
-            yield pair.object_to("alternative", range(first.start, second.end), "takes only one of {}", operands=stored)
+            yield pair.object_to("alternative", range(first.start, second.end), "takes only one of {}")
 
 
 def check_marks(pair: Comparison) -> Iterator[Conflict]:

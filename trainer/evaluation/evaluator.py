@@ -25,7 +25,6 @@ from rollout.prompt import PromptRenderer
 from rollout.tasks.check import check_prompts
 from rollout.tasks.records import evenly_spaced
 from selection.confidence.weighed import Folded, Weighed
-from selection.evidence import is_evidence
 from selection.likeliest import temper
 from selection.lookup import Lookup, write_lookup
 from selection.lookup.ranking import FORMER_COEFFICIENTS, Features
@@ -160,8 +159,7 @@ class Evaluator:
         if self.renderer is None or (self.config.evaluation.defaults and self._own_validation < TELLING):
             return ()
         reward = evaluation_reward(self.config.reward, self.config.evaluation.instances)
-        carried = carried_by_training(self.config)
-        origins = [prompt.task for prompt in self.prompts if is_evidence(prompt.task, carried)]
+        origins = [prompt.task for prompt in self.prompts if not prompt.task.made]
         tasks = make_fit_contrasts(origins, lookup, executors, reward)
         return check_prompts(tasks, self.renderer.render)[0]
 

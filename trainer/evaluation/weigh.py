@@ -25,7 +25,6 @@ from selection.ballots import list_model_ballots
 from selection.confidence.chance import list_signs
 from selection.confidence.fit import Answered, FitPlan, add_synthetic, rate_answers
 from selection.confidence.weighed import Folded, HeldoutAnswer, Weighed
-from selection.evidence import is_evidence, only_supports
 from selection.fitting import JudgedOptions
 from selection.lookup import Lookup
 from selection.loop import Answerer, Gathered
@@ -115,7 +114,7 @@ class _Fit:
 
     async def rate(self, answerer: Answerer, plan: FitPlan, contrasts: Sequence[Prompt] = ()) -> Weighed:
         """Answers the questions, and fits what `plan` leaves open."""
-        lookup, carried = answerer.lookup, answerer.carried
+        lookup = answerer.lookup
         assert lookup is not None
         answered, losses = await self._answer_all(self.prompts, answerer)
         _check_losses(answered, losses, self.config.reward.max_unscorable_share)
@@ -124,8 +123,8 @@ class _Fit:
             what = f"{len(losses)} contrast questions are in no fit: {losses[-1]}"
             report("evaluation_unscored", "evaluation", what)
 
-        own = [question for question in answered if is_evidence(question.task, carried)]
-        synthetic = [question for question in answered if not is_evidence(question.task, carried)]
+        own = [question for question in answered if not question.task.made]
+        synthetic = [question for question in answered if question.task.made]
         fit = partial(rate_answers, plan=plan, contrasts=contrasting)
         weighed = await asyncio.to_thread(fit, self.step, own, lookup, answerer.find_doubts)
         return add_synthetic(weighed, [question for question in synthetic if question.task.needs_query], lookup)
@@ -178,12 +177,12 @@ def _keep_single_scores(joined: Weighed, alone: Weighed) -> tuple[HeldoutAnswer,
 
 
 def _should_lookup_lead(answerer: Answerer, greedy_answers: Sequence[GreedyAnswer]) -> bool:
-    greedy_answers = [greedy for greedy in greedy_answers if is_evidence(greedy.task, answerer.carried)]
+    greedy_answers = [greedy for greedy in greedy_answers if not greedy.task.made]
     if not greedy_answers:
         return False
     chances = []
     for greedy in greedy_answers:
-        proposals = [own for own in answerer.propose(greedy.task) if not only_supports(own, answerer.carried)]
+        proposals = [own for own in answerer.propose(greedy.task) if not own.synthetic]
         chances.append(proposals[0].probability if proposals else 0.0)
     return should_lead(chances, fmean(bool(greedy.right) for greedy in greedy_answers))
 
