@@ -31,6 +31,10 @@ WHEN_ABSENT: Values = {
 }
 """For a run that is older than a setting, the value that behaves as that run did, if today's default does not."""
 
+IDENTITY_FORMAT = 1
+"""Raise it when the same files give other tasks or digests than before. Stored identities are then outdated."""
+_GONE_FACTS = ("the rule for whole numbers in answers", "the arguments of the reward function ")
+
 
 def migrate_settings(values: Values) -> Values:
     """Returns the settings of a run's config.yaml with today's names, and with the values of `WHEN_ABSENT`.
@@ -53,6 +57,21 @@ def migrate_settings(values: Values) -> Values:
         if section is not None:
             section.setdefault(key, deepcopy(value))
     return settings
+
+
+def migrate_identity(values: Values) -> Values:
+    """Returns a run's identity.json in today's form. It is `outdated` if its data were read under other rules.
+
+    >>> migrate_identity({"facts": {}, "readers": 3})
+    {'facts': {}, 'outdated': True}
+    """
+    facts = values.get("facts")
+    if not isinstance(facts, dict):
+        return values
+    # Release 0.9.0 had the rules of format 1, but kept those of 0.8.0 for runs and projects that began with them.
+    written_format = 1 if values.get("reading") == "0.9.0" else values.get("format")
+    kept = {name: fact for name, fact in facts.items() if not name.startswith(_GONE_FACTS)}
+    return {"facts": kept, "outdated": written_format != IDENTITY_FORMAT}
 
 
 def _find_section(values: Values, name: str) -> Values | None:
