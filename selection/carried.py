@@ -2,14 +2,14 @@
 
 from typing import Annotated, Any, Literal
 
-from pydantic import BeforeValidator, Field, FiniteFloat, NonNegativeFloat, NonNegativeInt, model_validator
+from pydantic import Field, FiniteFloat, NonNegativeFloat, NonNegativeInt, model_validator
 
 from conf.migration import migrate_carried
 from conf.schema.base import Section
 from conf.schema.data import Denotation, Observations
 from conf.schema.environment import EnvironmentConfig, PlainAnswer
 from conf.schema.reward import BudgetConfig, FormatReward
-from conf.schema.rollout import PromptConfig, SamplingConfig, fill_saved_prompt
+from conf.schema.rollout import PromptConfig, SamplingConfig
 from conf.schema.stages import EvaluationConfig
 from conf.shipped import DefaultModel
 from selection.confidence.chance import Confidence
@@ -37,7 +37,7 @@ class Carried(Section):
     'qualified'
     """
 
-    prompt: Annotated[PromptConfig, BeforeValidator(fill_saved_prompt)] = PromptConfig()
+    prompt: PromptConfig = PromptConfig()
     sampling: SamplingConfig = SamplingConfig()
     """How candidates are sampled. A greedy answer uses only `max_tokens`."""
     repair: bool = True

@@ -138,11 +138,6 @@ SELECTED = ("predicted", *NAMING)
 """The values of prompt.linking that need a selector."""
 
 
-def fill_saved_prompt(saved: Any) -> Any:
-    """The saved settings of a prompt, with the value that behaves as their release did where it lacked a setting."""
-    return {"chat_template": "original"} | saved if isinstance(saved, dict) else saved
-
-
 class PromptConfig(Section):
     """How a question and its database become a prompt."""
 

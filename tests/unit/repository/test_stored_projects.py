@@ -1,42 +1,61 @@
-"""The projects that earlier releases stored still answer rightly. The checks of releases show only that they open."""
+"""Stored projects answer by today's rules, with their own weights and verified answers."""
 
 import json
 import shutil
-import sqlite3
 import subprocess
-from contextlib import closing
 
 import pytest
 
 from conf.processes import module_command
-from records.carried import read_carried
+from records.carried import CARRIED, read_carried
 from records.versions import current_version
 from tests.lanes.parts import RELEASES
 
-QUESTIONS = RELEASES.parent / "cases" / "promises_0_8" / "shop_questions.jsonl"
-LEAST_RIGHT = 24
-"""Of the 30 questions. Without the amendments that these projects were fitted with, 15 are right."""
-
-pytestmark = pytest.mark.skipif(not QUESTIONS.is_file(), reason=f"needs {QUESTIONS}")
+pytestmark = pytest.mark.skipif(not RELEASES.is_dir(), reason=f"needs {RELEASES}")
+NO_CITY = "How many stores have no city?"
 
 
-@pytest.mark.parametrize("release", ["87081140", "6f17eb4b"])
-def test_a_stored_project_keeps_its_right_answers(release, tmp_path):
-    stored = shutil.copytree(RELEASES / release / "stored", tmp_path / "stored", copy_function=shutil.copyfile)
-    command = module_command("operate.ask", str(stored / "shop"), "--questions", str(QUESTIONS))
-    asked = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True)
-    assert asked.returncode == 0, asked.stderr
+@pytest.mark.parametrize(
+    ("project", "outdated"),
+    [
+        ("87081140/stored/shop", True),
+        ("6f17eb4b/stored/shop", True),
+        ("68e23ceb/stored/mine", True),
+        ("f0d5a118/stored/mine", False),
+    ],
+)
+def test_a_stored_project_keeps_what_it_has_fitted(project, outdated):
+    policy = current_version(RELEASES / project).policy
+    stored, carried = json.loads((policy / CARRIED).read_bytes()), read_carried(policy)
+    assert carried.weights == stored["weights"]
+    assert carried.prompt.model_dump(mode="json").items() >= stored["prompt"].items()
+    assert carried.confidence.weights == stored["confidence"]["weights"]
+    assert carried.confidence.outdated is outdated
 
-    golds = [json.loads(line)["sql"] for line in QUESTIONS.read_text(encoding="utf-8").splitlines()]
-    with closing(sqlite3.connect(stored / "shop.sqlite")) as shop:
-        results = [list(map(list, shop.execute(gold))) for gold in golds]
-    answers = zip(json.loads(asked.stdout), results, strict=True)
-    wrong = [answer["question"] for answer, rows in answers if answer.get("rows") != rows]
-    assert len(golds) - len(wrong) >= LEAST_RIGHT, wrong
+
+def run_quorum(folder, module, *arguments):
+    done = subprocess.run(module_command(module, *arguments), cwd=folder, capture_output=True, text=True)
+    assert done.returncode == 0, done.stderr
+    return done.stdout
 
 
-def test_a_project_of_0_8_does_not_get_the_earlier_rules():
-    carried = read_carried(current_version(RELEASES / "68e23ceb" / "stored" / "mine").policy)
-    assert carried.weights is not None
-    assert not carried.has_earlier_rules
-    assert carried.trusts_synthetic
+def count_without_city(folder, *model):
+    answer = json.loads(run_quorum(folder, "operate.ask", *model, NO_CITY, "--format", "json"))
+    assert answer["certainty"] == "verified"
+    return answer["rows"]
+
+
+@pytest.fixture
+def stored(tmp_path):
+    """A project on a folder of tables. Its release read the cell that is added here as text."""
+    folder = shutil.copytree(RELEASES / "68e23ceb" / "stored", tmp_path / "stored", copy_function=shutil.copyfile)
+    with (folder / "exports" / "store.csv").open("a") as table:
+        table.write("9,\\N\n")
+    line = {"question": NO_CITY, "sql": "SELECT count(*) FROM store WHERE city IS NULL", "database": "../exports"}
+    with (folder / "mine" / "train.jsonl").open("a") as train:
+        train.write(json.dumps(line) + "\n")
+    return folder
+
+
+def test_a_stored_project_reads_its_tables_as_a_new_one(stored):
+    assert count_without_city(stored, "mine") == [[1]]

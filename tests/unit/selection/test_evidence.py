@@ -1,4 +1,4 @@
-"""Synthetic questions decide no declining and no doubt, unless a project was fitted with them as evidence."""
+"""Synthetic questions decide no declining and no doubt."""
 
 import math
 from dataclasses import replace
@@ -10,7 +10,7 @@ from conf.schema.reward import BudgetConfig
 from operate.ask.samplers import as_completion
 from operate.ask.verified import VerifiedQuestions
 from rewards.sql.executor import ExecutorPool
-from selection.carried import RULES_VERSION, Carried
+from selection.carried import Carried
 from selection.declining import HOPELESS
 from selection.evidence import FEW_KNOWN
 from selection.lookup import KnownQuestion, Lookup
@@ -38,11 +38,11 @@ def ask(tmp_path_factory):
     task = write_kennel(tmp_path_factory.mktemp("kennel"), more=MORE)
     with ExecutorPool(1) as pool:
 
-        def answer(question, reply, known=MADE, *, version=RULES_VERSION, chance=0.9):
+        def answer(question, reply, known=MADE, *, chance=0.9):
             sampled = Sampled(completions=(as_completion(reply, "stop", [math.log(chance)]),), distinct=True)
             lookup = Lookup(known, pool=pool, coefficients=FORMER_COEFFICIENTS)
             answerer = Answerer(
-                carried=Carried(weights=dict(start_weights(False)), checks_data=True, rules_version=version),
+                carried=Carried(weights=dict(start_weights(False))),
                 sampler=SimpleNamespace(sample=lambda tasks, **_: [sampled] * len(tasks)),
                 lookup=lookup,
                 verdicts=VerifiedQuestions(lookup, None),
@@ -58,7 +58,6 @@ def ask(tmp_path_factory):
 def test_words_that_a_few_known_questions_lack_are_neither_declined_nor_doubted(known, ask):
     answer = ask(UNUSUAL, BY_GENRE, known)
     assert (answer.sql, answer.trust.declined, answer.trust.reasons) == (BY_GENRE, None, ())
-    assert ask(UNUSUAL, BY_GENRE, known, version=1).trust.declined == HOPELESS
 
 
 def test_enough_of_the_users_questions_judge_words_beside_synthetic_ones(ask):
@@ -75,7 +74,6 @@ def test_a_word_that_no_template_has_is_no_misspelt_value(ask):
     question = "Break down the price by genre"
     answer = ask(question, BY_GENRE)
     assert (answer.sql, answer.trust.reasons) == (BY_GENRE, ())
-    assert ask(question, BY_GENRE, version=1).doubts.missed == ("down",)
 
 
 def test_a_guessed_spelling_that_the_query_takes_is_told(ask):
@@ -86,7 +84,6 @@ def test_a_guessed_spelling_that_the_query_takes_is_told(ask):
 def test_a_template_does_not_answer_against_the_model(ask):
     question, reply = "What is the price of Glide?", "SELECT genre FROM track WHERE title = 'Glide' AND price > 0"
     assert ask(question, reply, chance=0.1).sql == reply
-    assert ask(question, reply, chance=0.1, version=1).sql == PRICE.format("Glide")
 
 
 @pytest.mark.parametrize("reply", ["woof", "SELECT price FROM track WHERE title = 'Glide' AND price IS NULL"])
@@ -99,9 +96,3 @@ def test_a_variation_of_the_users_question_answers_against_the_model(ask):
     known = [OWN[0], KnownQuestion("Say what Fable costs.", PRICE.format("Fable"), made=True), MADE[2]]
     answer = ask("Say what Glide costs.", "SELECT genre FROM track WHERE title = 'Glide'", known, chance=0.1)
     assert answer.sql == PRICE.format("Glide")
-
-
-@pytest.mark.parametrize("question", [UNUSUAL, "Break down the price by genre", "Which price has Glide?"])
-def test_a_project_with_many_questions_and_no_synthetic_ones_answers_as_a_stored_one(question, ask):
-    new, stored = ask(question, BY_GENRE, OWN + DOGS), ask(question, BY_GENRE, OWN + DOGS, version=1)
-    assert (new.sql, new.trust, new.doubts, new.notes) == (stored.sql, stored.trust, stored.doubts, stored.notes)

@@ -10,7 +10,7 @@ from conf.shipped import DEFAULTS
 from rewards.sql.executor import ExecutorPool
 from rewards.sql.probe import Probe
 from rewards.sql.query import Query
-from selection.carried import RULES_VERSION, Carried, LineUp
+from selection.carried import Carried, LineUp
 from selection.inquiry import Inquiry
 from selection.lookup import KnownQuestion, Lookup
 from selection.named_values import NamedValues
@@ -25,7 +25,7 @@ OWN = [
     KnownQuestion("How many plants are not toxic?", HARMLESS.format("count(*)")),
 ]
 MADE = [replace(line, made=True) for line in OWN]
-CARRIED = Carried(weights=dict(LINE_UP_WEIGHTS), line_up=LineUp(defaults=DEFAULTS), rules_version=RULES_VERSION)
+CARRIED = Carried(weights=dict(LINE_UP_WEIGHTS), line_up=LineUp(defaults=DEFAULTS))
 
 
 @pytest.mark.parametrize(("known", "doubts"), [(OWN, ()), (MADE, ("the query does not follow the 'not'",))])

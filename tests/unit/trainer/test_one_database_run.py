@@ -155,7 +155,6 @@ def test_a_look_up_that_is_far_better_than_the_model_answers_alone_where_it_can(
     run("pipeline.steps=1")
     model = open_model(str(RUN))
     assert (model.carried.lookup_leads, model.candidates, read_weighed(RUN)[1].right["both"]) == (True, 1, 2)
-    assert model.carried.checks_data
     with closing(Asker(model, SimpleNamespace(), VerifiedQuestions(None, None))) as asker:
         alone = asker.ask(Question(text="How old is Duke?", database=Path("pack.sqlite")))
     assert (alone.execution.rows, alone.candidates, alone.trust.author) == (((16,),), 0, "lookup")

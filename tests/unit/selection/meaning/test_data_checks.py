@@ -107,12 +107,10 @@ def review(probe):
     """review(question) -> its Review."""
     values = NamedValues()
 
-    def open_review(question, *, evidence="", lookup=NO_LOOKUP, checks_data=True):
+    def open_review(question, *, evidence="", lookup=NO_LOOKUP):
         about = {"databases": (probe.query.database,), "dialect": probe.query.dialect}
         task = SqlTask(id="ask", db_id="till", question=question, evidence=evidence, gold_sqls=(), **about)
-        return Review(
-            task, lookup, probe, values.find(task, learn_usage(NO_LOOKUP, task).names), checks_data=checks_data
-        )
+        return Review(task, lookup, probe, values.find(task, learn_usage(NO_LOOKUP, task).names))
 
     yield open_review
     values.close()
@@ -237,4 +235,3 @@ def test_a_project_keeps_the_checks_that_agree_with_its_own_queries(probe, revie
     assert list_rules("revenue of the orders", "sum(quantity * line_value) FROM till", counts_rows) == (
         "multiplied total",
     )
-    assert list_rules("number of orders", ROWS, unrelated, checks_data=False) == ()

@@ -70,19 +70,19 @@ def lookup(pool):
     return Lookup(KNOWN[:-1], pool=pool)
 
 
-def open_review(task, lookup, pool, **rules):
+def open_review(task, lookup, pool):
     query = Query(database=task.databases[0], sql="", budget=BudgetConfig(), dialect=task.dialect)
     probe = Probe(query=query, executors=pool)
-    return Review(task, lookup, probe, **rules), lambda sql: list(probe.run([sql])[0].rows)
+    return Review(task, lookup, probe), lambda sql: list(probe.run([sql])[0].rows)
 
 
-def answer(task, lookup, pool, reply, *, checks_data=True):
+def answer(task, lookup, pool, reply):
     """By a model that has not fitted the weights of conflicts, and is sure of its one reply."""
     fitted, signs = ({name: own[name] for name in own if name not in UNFITTED} for own in (SIGNALS, SIGNS))
     confidence = Confidence(weights=signs, target=0.9, threshold=0.9, right=46, of=50)
     sampled = Sampled(completions=(as_completion(reply, "stop", [math.log(0.99)]),), distinct=True)
     answerer = Answerer(
-        carried=Carried(weights=fitted, confidence=confidence, checks_data=checks_data),
+        carried=Carried(weights=fitted, confidence=confidence),
         sampler=SimpleNamespace(sample=lambda tasks, **_: [sampled] * len(tasks)),
         lookup=lookup,
         verdicts=VerifiedQuestions(lookup, None),
@@ -194,18 +194,10 @@ def test_a_rule_that_wins_no_answers_only_doubts(question, wrong, kind, asking, 
         ("How many cats live in Peru or Norway?", f"{CATS} WHERE home = 'Peru'", [(2,)]),
     ],
 )
-def test_the_earlier_rules_amend_more(question, wrong, rows, asking, lookup, pool):
-    review, run = open_review(asking(question), lookup, pool, earlier_rules=True)
-    amended = review.amend(wrong).sql
+def test_other_conflicts_are_reasons_for_doubt(question, wrong, rows, asking, lookup, pool):
+    review, run = open_review(asking(question), lookup, pool)
     assert run(wrong) != rows
-    assert (run(amended), review.find_conflicts(amended)) == (rows, []), amended
-
-
-@pytest.mark.parametrize(("checks_data", "count"), [(False, 1), (True, 2)])
-def test_only_a_project_that_was_fitted_with_the_earlier_rules_gets_them(checks_data, count, asking, lookup, pool):
-    question = asking("How many cats have weight < 4?")
-    found = answer(question, lookup, pool, f"{CATS} WHERE weight > 4", checks_data=checks_data)
-    assert found.execution.rows == ((count,),)
+    assert review.find_conflicts(wrong)
 
 
 @pytest.mark.parametrize(
