@@ -18,7 +18,7 @@ from conf.asking_arguments import LOOPBACK
 from conf.errors import QuorumError
 from conf.terminal import cell, visible
 from conf.web.access import Access
-from conf.web.address import cannot_listen, check_port
+from conf.web.address import open_listener
 from conf.web.guard import HttpGuard
 from operate.ask.admission import has_client_left
 from operate.ask.http import MAX_BODY_BYTES, MOST_CHARS, add_refusals
@@ -240,12 +240,7 @@ def build_app(session: Session, main: MainThread) -> FastAPI:
 
 def listen(port: int) -> socket.socket:
     """A socket on the loopback address; port 0 is any free one. Raises AddressInUse."""
-    settings = {"host_setting": "the loopback address", "port_setting": "--port"}
-    check_port(LOOPBACK, port, **settings)
-    try:
-        return socket.create_server((LOOPBACK, port))
-    except OSError as error:
-        raise cannot_listen(LOOPBACK, port, error, **settings) from error
+    return open_listener(LOOPBACK, port, host_setting="the loopback address")
 
 
 def serve_page(session: Session, listener: socket.socket) -> None:

@@ -14,7 +14,6 @@ from conf.arguments import parser
 from conf.terminal import tell_errors
 from operate.watch.live import LiveRun
 from operate.watch.terminal import follow
-from operate.watch.web import WatchServer
 from records.bucket.following import following
 
 
@@ -23,10 +22,9 @@ def main() -> int:
     arguments = parser("operate.watch").parse_args()
     with following(arguments.run) as run:
         if arguments.web:
-            with WatchServer(run, host=arguments.host, port=arguments.port) as server:
-                sys.stdout.write(f"{server.url}  (Ctrl-C ends it)\n")
-                sys.stdout.flush()
-                server.serve_forever()
+            from operate.watch.web import serve_page  # the terminal needs no web framework
+
+            serve_page(LiveRun(run), host=arguments.host, port=arguments.port)
         else:
             follow(LiveRun(run), Console())
     return 0

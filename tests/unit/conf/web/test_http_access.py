@@ -19,10 +19,10 @@ from conf.errors import ConfigError
 from conf.web.access import Access, is_loopback, names_listener, usable_token
 from conf.web.address import AddressInUse, check_port
 from conf.web.guard import HttpGuard
+from conf.web.timed_protocol import TimedProtocol
 from operate import serve
 from operate.serve import ServeRefused, access, check_options, split
 from operate.serve_options import OPEN_PATHS, keys
-from rewards.http_proxy import TimedProtocol
 
 LOOPBACK = "127.0.0.1"
 

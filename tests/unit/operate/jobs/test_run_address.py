@@ -26,7 +26,7 @@ from operate.ask.model import open_model
 from operate.export.of_run import export_run
 from operate.watch import terminal
 from operate.watch.live import LiveRun
-from operate.watch.web import WatchServer
+from operate.watch.web import render_page
 from records.bucket import service_files
 from records.bucket.addresses import open_run
 from records.bucket.following import following
@@ -200,8 +200,7 @@ def test_a_job_is_watched_from_its_wait_to_its_end(wire, tmp_path, monkeypatch):
 
     monkeypatch.setattr(terminal, "time", type("Clock", (), {"sleep": staticmethod(go_on)}))
     with following(Path(address)) as copy:
-        with WatchServer(copy) as server:
-            assert "waiting for 2 CPUs, at place 3" in server.page()
+        assert "waiting for 2 CPUs, at place 3" in render_page(LiveRun(copy).refresh())
         terminal.follow(LiveRun(copy), Console(file=shown, width=200))
     lines = shown.getvalue().splitlines()
     assert lines[0] == "mine: waiting for 2 CPUs, at place 3 of the queue"

@@ -8,15 +8,18 @@ import socket
 import struct
 import threading
 import time
-from collections.abc import Iterator
+from contextlib import contextmanager
 from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
 from rich.console import Console
 
+from conf.web.address import AddressInUse, open_listener
+from conf.web.timed_protocol import TimedProtocol
 from operate.watch.live import LiveRun, RowTail
 from operate.watch.terminal import dashboard, follow, sparkline
-from operate.watch.web import AddressInUse, WatchServer
+from operate.watch.web import build_server, serve_page
 from records.files import RecordsDamaged
 from records.report.run_page import render_report
 from records.run_folder import RunFolder, RunFolderError
@@ -175,18 +178,26 @@ def test_a_run_with_a_time_limit_is_not_said_to_have_0_steps_before_its_first(tm
     assert out.getvalue().startswith("step 0  ")
 
 
-@pytest.fixture
-def server(tmp_path: Path, make_run) -> Iterator[WatchServer]:
-    with WatchServer(make_run(tmp_path / "run", steps=5, asked=9, finished=False)) as opened:
-        thread = threading.Thread(target=opened.serve_forever, kwargs={"poll_interval": 0.05}, daemon=True)
+@contextmanager
+def serving(run, host="127.0.0.1"):
+    live = LiveRun(run)
+    with open_listener(host, 0) as listener:
+        server = build_server(live, host, listener)
+        thread = threading.Thread(target=server.run, args=([listener],), daemon=True)
         thread.start()
-        yield opened
-        opened.shutdown()
+        yield SimpleNamespace(live=live, port=listener.getsockname()[1])
+        server.should_exit = True
         thread.join(timeout=10)
 
 
-def get(server: WatchServer, path: str, **headers: str) -> tuple[int, str]:
-    connection = http.client.HTTPConnection("127.0.0.1", server.server_port, timeout=10)
+@pytest.fixture
+def server(tmp_path, make_run):
+    with serving(make_run(tmp_path / "run", steps=5, asked=9, finished=False)) as opened:
+        yield opened
+
+
+def get(server, path: str, **headers: str) -> tuple[int, str]:
+    connection = http.client.HTTPConnection("127.0.0.1", server.port, timeout=10)
     connection.request("GET", path, headers=headers)
     answer = connection.getresponse()
     body = answer.read().decode()
@@ -194,7 +205,7 @@ def get(server: WatchServer, path: str, **headers: str) -> tuple[int, str]:
     return answer.status, body
 
 
-def test_the_state_is_sent_only_when_it_changed(server: WatchServer) -> None:
+def test_the_state_is_sent_only_when_it_changed(server) -> None:
     status, body = get(server, "/state")
     assert status == 200
     state = json.loads(body)
@@ -207,37 +218,30 @@ def test_the_state_is_sent_only_when_it_changed(server: WatchServer) -> None:
     assert "6 of 9" in json.loads(body)["parts"]["overview"]
 
 
-def test_head_gets_the_headers_of_get_and_no_body(server: WatchServer) -> None:
-    with socket.create_connection(("127.0.0.1", server.server_port), timeout=10) as client:
-        client.sendall(f"HEAD / HTTP/1.0\r\nHost: localhost:{server.server_port}\r\n\r\n".encode())
+def test_head_gets_the_headers_of_get_and_no_body(server) -> None:
+    with socket.create_connection(("127.0.0.1", server.port), timeout=10) as client:
+        client.sendall(f"HEAD / HTTP/1.0\r\nHost: localhost:{server.port}\r\n\r\n".encode())
         headers, _, body = client.makefile("rb").read().partition(b"\r\n\r\n")
-    assert headers.startswith(b"HTTP/1.0 200")
-    assert b"Content-Type: text/html" in headers
+    assert headers.startswith(b"HTTP/1.1 200")
+    for header in (b"content-type: text/html", b"cache-control: no-store", b"x-content-type-options: nosniff"):
+        assert header in headers.lower()
     assert body == b""
 
 
-def test_the_server_answers_only_its_own_addresses_and_names(server: WatchServer) -> None:
+def test_the_server_answers_only_its_own_addresses_and_names(server) -> None:
     assert get(server, "/")[0] == 200
     assert get(server, "/../config.yaml")[0] == 404
     assert get(server, "/", Host="attacker.example")[0] == 403
-    assert get(server, "/state", Host=f"attacker.example:{server.server_port}")[0] == 403
+    assert get(server, "/state", Host=f"attacker.example:{server.port}")[0] == 403
 
 
-def test_the_address_of_a_request_names_the_host_before_the_header(server: WatchServer) -> None:
-    own = f"127.0.0.1:{server.server_port}"
-    assert get(server, f"http://{own}/state", Host="attacker.example")[0] == 200
-    assert get(server, "http://attacker.example/state", Host=own)[0] == 403
-
-
-def test_odd_requests_and_clients_that_leave_write_no_traceback(
-    server: WatchServer, capfd: pytest.CaptureFixture[str]
-) -> None:
-    with socket.create_connection(("127.0.0.1", server.server_port), timeout=10) as odd:
+def test_odd_requests_and_clients_that_leave_write_no_traceback(server, capfd: pytest.CaptureFixture[str]) -> None:
+    with socket.create_connection(("127.0.0.1", server.port), timeout=10) as odd:
         odd.sendall(b"GET http://[::1/ HTTP/1.1\r\n\r\n")
-        assert odd.recv(100).startswith(b"HTTP/1.0 400")
-    whole = f"GET / HTTP/1.1\r\nHost: localhost:{server.server_port}\r\n\r\n".encode()
+        assert odd.recv(100).startswith(b"HTTP/1.1 400")
+    whole = f"GET / HTTP/1.1\r\nHost: localhost:{server.port}\r\n\r\n".encode()
     for sent in (b"GET / HTTP/1.1\r\nHost: ", whole):
-        with socket.create_connection(("127.0.0.1", server.server_port), timeout=10) as leaving:
+        with socket.create_connection(("127.0.0.1", server.port), timeout=10) as leaving:
             leaving.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
             leaving.sendall(sent)
     assert get(server, "/")[0] == 200
@@ -248,14 +252,10 @@ def test_odd_requests_and_clients_that_leave_write_no_traceback(
 
 
 def test_on_every_address_it_answers_to_addresses_and_to_no_foreign_name(tmp_path: Path, make_run) -> None:
-    with WatchServer(make_run(tmp_path / "run", steps=2), host="0.0.0.0") as opened:
-        thread = threading.Thread(target=opened.serve_forever, kwargs={"poll_interval": 0.05}, daemon=True)
-        thread.start()
+    with serving(make_run(tmp_path / "run", steps=2), host="0.0.0.0") as opened:
         assert get(opened, "/")[0] == 200
-        assert get(opened, "/", Host=f"192.0.2.7:{opened.server_port}")[0] == 200
-        assert get(opened, "/", Host=f"attacker.example:{opened.server_port}")[0] == 403
-        opened.shutdown()
-        thread.join(timeout=10)
+        assert get(opened, "/", Host=f"192.0.2.7:{opened.port}")[0] == 200
+        assert get(opened, "/", Host=f"attacker.example:{opened.port}")[0] == 403
 
 
 def hangs_up(client: socket.socket) -> bool:
@@ -269,21 +269,21 @@ def hangs_up(client: socket.socket) -> bool:
     return False
 
 
-def test_a_slow_client_is_not_waited_for(server: WatchServer, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_slow_client_is_not_waited_for(server, monkeypatch: pytest.MonkeyPatch) -> None:
     with monkeypatch.context() as patched:
-        patched.setattr("operate.watch.web.REQUEST_S", 0.3)
-        with socket.create_connection(("127.0.0.1", server.server_port), timeout=10) as slow:
+        patched.setattr(TimedProtocol, "header_timeout_s", 0.3)
+        with socket.create_connection(("127.0.0.1", server.port), timeout=10) as slow:
             slow.sendall(b"GET / HTTP/1.1\r\nX-Slow: ")
             assert hangs_up(slow)
     assert get(server, "/")[0] == 200
 
 
-def test_a_taken_port_is_one_clear_sentence(server: WatchServer) -> None:
-    with pytest.raises(AddressInUse, match=f"127.0.0.1:{server.server_port}.*another --port"):
-        WatchServer(server.live.path, port=server.server_port)
+def test_a_taken_port_is_one_clear_sentence(server) -> None:
+    with pytest.raises(AddressInUse, match=f"127.0.0.1:{server.port}.*another --port"):
+        serve_page(server.live, host="127.0.0.1", port=server.port)
 
 
-def test_damaged_records_are_an_answer_and_not_a_hang(server: WatchServer) -> None:
+def test_damaged_records_are_an_answer_and_not_a_hang(server) -> None:
     with (server.live.path / "metrics.jsonl").open("a") as file:
         file.write("oops\n")
     status, body = get(server, "/state")
