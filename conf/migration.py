@@ -35,6 +35,9 @@ IDENTITY_FORMAT = 1
 """Raise it when the same files give other tasks or digests than before. Stored identities are then outdated."""
 _GONE_FACTS = ("the rule for whole numbers in answers", "the arguments of the reward function ")
 
+RULES_OF_0_9: Values = {"checks_data": True, "rules_version": 2, "reading": "0.9.0"}
+"""The fields with which quorum.json named its rules up to release 0.9.0. These values stand for today's rules."""
+
 
 def migrate_settings(values: Values) -> Values:
     """Returns the settings of a run's config.yaml with today's names, and with the values of `WHEN_ABSENT`.
@@ -72,6 +75,36 @@ def migrate_identity(values: Values) -> Values:
     written_format = 1 if values.get("reading") == "0.9.0" else values.get("format")
     kept = {name: fact for name, fact in facts.items() if not name.startswith(_GONE_FACTS)}
     return {"facts": kept, "outdated": written_format != IDENTITY_FORMAT}
+
+
+def migrate_carried(values: Values) -> Values:
+    """Returns the content of a model's quorum.json in today's form. Its confidence is outdated, unless it was fitted
+    under today's rules of answering and today's reading of tables.
+
+    >>> migrate_carried({"checks_data": True, "confidence": {"threshold": 0.9}})
+    {'confidence': {'outdated': True, 'threshold': 0.9}}
+    """
+    carried = {name: value for name, value in values.items() if name not in RULES_OF_0_9}
+    if isinstance(prompt := values.get("prompt"), dict):
+        carried["prompt"] = {"chat_template": WHEN_ABSENT["prompt.chat_template"]} | prompt
+
+    has_todays_rules = all(values.get(name) == value for name, value in RULES_OF_0_9.items())
+    return _mark_confidence(carried, outdated=not has_todays_rules)
+
+
+def migrate_weighed(row: Values) -> Values:
+    """Returns a row of weighed.jsonl in today's form. A resumed run hands the row's confidence on to its checkpoints.
+    The rows of releases before 0.9.0 have no `line_up`, and were fitted under other rules.
+    """
+    return _mark_confidence(row, outdated="line_up" not in row)
+
+
+def _mark_confidence(values: Values, *, outdated: bool) -> Values:
+    """A confidence in today's form says itself whether it is outdated."""
+    confidence = values.get("confidence")
+    if not isinstance(confidence, dict):
+        return values
+    return values | {"confidence": {"outdated": outdated} | confidence}
 
 
 def _find_section(values: Values, name: str) -> Values | None:
