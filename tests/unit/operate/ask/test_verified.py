@@ -171,7 +171,11 @@ def test_a_verdict_counts_at_once_and_can_be_taken_back(lookup, asking):
     ("question", "sql", "said"),
     [
         ("How old is Ace?", AGE.format("Ace"), []),
-        ("Please tell me how old ACE is", AGE.format("ACE"), []),
+        (
+            "Please tell me how old ACE is",
+            AGE.format("ACE"),
+            ["the query looks for 'ACE' in name, while name has 'Ace'"],
+        ),
         ("How old is Rexx?", AGE.format("Rexx"), ["no dog.name is 'Rexx': did you mean 'Rex'?"]),
         ("How old is O'Toole?", AGE.format("O''Toole"), ['no dog.name is "O\'Toole"']),
         ("How old is Ace?", AGE.format("Rex"), ["the query does not use 'Ace'"]),

@@ -15,6 +15,7 @@ from rewards.sql.probe import Probe
 from rewards.sql.query import Query
 from selection.carried import Carried
 from selection.confidence.chance import SIGNS, Confidence
+from selection.evidence import FEW_KNOWN
 from selection.lookup import KnownQuestion, Lookup
 from selection.loop import Answerer
 from selection.meaning.contrasts import make_contrasts
@@ -228,7 +229,6 @@ def test_a_right_query_is_left_alone_and_a_broken_one_raises_nothing(question, s
     ("question", "sql", "said"),
     [
         ("When did Kit come?", "SELECT age FROM cat WHERE name = 'Kit'", "shows no time for 'When'"),
-        ("How many Berg cats are there?", CATS, "has no value with 'Berg', as known ones do"),
         ("Kit's last meal?", "SELECT age FROM cat WHERE name = 'last meal'", "takes 'last meal' for a value, and not"),
         ("How many cats weigh more than 2.500?", f"{CATS} WHERE weight > 2.500", "reads '2.500' as 2.5"),
         ("Which cat has the lowest age?", "SELECT min(age) FROM cat", "shows only an amount for 'Which cat'"),
@@ -238,6 +238,14 @@ def test_a_right_query_is_left_alone_and_a_broken_one_raises_nothing(question, s
 def test_a_conflict_has_its_sentence(question, sql, said, asking, lookup, pool):
     [conflict] = open_review(asking(question), lookup, pool)[0].find_conflicts(sql)
     assert conflict.sentence.startswith(f"the query {said}")
+
+
+def test_the_data_and_the_known_questions_both_object_to_a_dropped_name(asking, lookup, pool):
+    conflicts = open_review(asking("How many Berg cats are there?"), lookup, pool)[0].find_conflicts(CATS)
+    assert [conflict.sentence for conflict in conflicts] == [
+        "the query does not use 'Berg', while name has 'Tom Berg'",
+        "the query has no value with 'Berg', as known ones do",
+    ]
 
 
 @pytest.mark.parametrize(
@@ -309,7 +317,11 @@ def test_a_conflict_that_nothing_ends_is_said(asking, lookup, pool):
     assert "the query does not read vet, for 'vets'" in found.trust.reasons
 
 
-def test_an_answer_about_an_unknown_subject_is_not_sure(asking, lookup, pool):
+def test_an_answer_about_an_unknown_subject_is_not_sure(asking, pool):
+    by_age = [
+        KnownQuestion(f"How many cats are {age} years old?", f"{CATS} WHERE age = {age}") for age in range(FEW_KNOWN)
+    ]
+    lookup = Lookup([*KNOWN[:-1], *by_age], pool=pool)
     found = answer(asking("How many parrots live in Germany?"), lookup, pool, KNOWN[0].sql)
     assert (found.trust.certainty, found.trust.confidence) == ("unsure", 0.85)
 
