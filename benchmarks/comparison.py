@@ -200,7 +200,7 @@ def read_run(folder: str) -> Run:
 
 
 def _taught(scores: Mapping[str, Any]) -> tuple[str | None, str, str]:
-    """The model, its data.arm and its data.observations. Runs of earlier versions do not name the last two."""
+    """The model, its data.arm and its data.observations."""
     arm = scores.get("arm", "direct")
     return scores.get("model"), arm, scores.get("observations", "failure" if arm == "recovery" else "none")
 
@@ -263,7 +263,7 @@ def _check(runs: Sequence[Run]) -> None:
 
 
 def _questions(run: Run) -> list[tuple[str, str, str]]:
-    # Runs of earlier versions kept the white space around a published question.
+    # White space around a question does not make it another one.
     return [(str(verdict[run.key]), verdict["db_id"], verdict["question"].strip()) for verdict in run.verdicts.values()]
 
 

@@ -252,7 +252,7 @@ class Detector:
 
 
 def find_notices(rows: Iterable[Row], settings: Settings) -> list[Notice]:
-    """The notices of a run with these rows of metrics.jsonl. Rows of earlier releases lack the metrics: no notice."""
+    """The notices of a run with these rows of metrics.jsonl. A metric that they lack gives no notice."""
     return Detector(settings).replay(rows)
 
 

@@ -41,7 +41,7 @@ def play(config: AgentBenchmark, questions: Sequence[Question], output: Path) ->
     """The records of all questions, and how many episodes were played in a second. Raises BenchmarkError."""
     try:
         identity, play_missing = _choose_player(config)
-        off = () if config.environment.repair else ("repair",)  # older outputs continue without it
+        off = () if config.environment.repair else ("repair",)  # an output names only what is in use
         made_with = {
             **identity,
             "sampling": config.sampling.model_dump(),
@@ -51,7 +51,7 @@ def play(config: AgentBenchmark, questions: Sequence[Question], output: Path) ->
             "seed": config.seed,
             "questions": split_digest([question.task for question in questions]).whole,
         }
-        if (wording := read_wording(config.language, config.tools)) != USUAL:  # older outputs continue without it
+        if (wording := read_wording(config.language, config.tools)) != USUAL:
             made_with["wording"] = {"language": wording.language, "tools": descriptions(wording.tools)}
         with Progress(output, made_with, len(questions)) as progress:
             missing = [question for question in questions if question.position not in progress.done]

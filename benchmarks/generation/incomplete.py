@@ -46,5 +46,5 @@ def count_incomplete(predictions: Sequence[Prediction]) -> dict[str, int]:
 
 
 def describe_incomplete(counts: Mapping[str, int]) -> Iterator[str]:
-    """A sentence for each kind that occurred. Scores of earlier releases have no counts."""
+    """A sentence for each kind that occurred."""
     return (sentence.format(counts[kind]) for kind, sentence in _SENTENCES.items() if counts.get(kind))

@@ -44,7 +44,7 @@ def settings(config: BenchmarkConfig, questions: Sequence[Question], model: str)
         if file := file_beside(database):  # its glossary and joins are in the prompts
             texts.update(file.read_bytes())
     if shown:
-        # The defaults are written as in the files of earlier versions.
+        # An unfinished output continues only if these are spelt as in its file.
         shown["outcomes"] = {"none": False, "failure": True}.get(config.observed, config.observed)
         shown["retry"] = config.tries_again or None
     return {

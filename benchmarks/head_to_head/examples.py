@@ -21,7 +21,7 @@ def counterexamples(models: Sequence[Contestant]) -> list[Example]:
     """
     found = []
     for one in models:
-        file = one.folder / COUNTEREXAMPLES  # runs of earlier versions have none
+        file = one.folder / COUNTEREXAMPLES
         lines = [load_json(line) for line in file.read_bytes().splitlines()] if file.is_file() else []
         lines.sort(key=lambda line: -line["exec"])
         remarks = ("Also wrong on the given rows.", "Right on the given rows, but not on these.")

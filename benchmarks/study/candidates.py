@@ -86,13 +86,11 @@ def _own_task(entry: Mapping[str, Any], where: str, config: CandidateFile, key: 
         found = SqlTask(
             id=key,
             db_id=task["db_id"],
-            # Files of earlier versions kept the white space around a published text.
             question=task["question"].strip(),
             evidence=task["evidence"].strip(),
             gold_sqls=tuple(gold.strip() for gold in golds),
             databases=databases if config.instances == "all" else databases[:1],
             denotation=task["denotation"],
-            # Files of earlier versions do not name these: SQLite was the only engine, and no question asked for order.
             ordered=task.get("ordered", False),
             dialect=task.get("dialect", "sqlite"),
             split=config.split,

@@ -177,7 +177,7 @@ class VerifiedQuestions:
         return in_file and not self._is_rejected(known, known.sql)
 
     def _is_made(self, known: KnownQuestion) -> bool:
-        """The look-up of an earlier release does not say so itself."""
+        """Whether the training file calls it synthetic, which a stored look-up may not record."""
         source = self._other or next(iter(self._files), None)
         return source is not None and (known.question, known.sql) in source.read().made
 

@@ -70,7 +70,7 @@ VLLM_RANKS = (1, 8, 16, 32, 64, 128, 256, 320, 512)
 def scored_tasks(evaluation: Json) -> tuple[int, bool]:
     """The number of questions behind the accuracies, and whether it is exact.
 
-    Rows of earlier versions only count unscorable completions. A question without a usable gold query has all its
+    A row without eval/scored counts only completions. A question without a usable gold query has all its
     completions unscorable together (n sampled and a greedy one). Each completion that the infrastructure lost may
     belong to a question of its own.
     """
@@ -240,7 +240,7 @@ def write_export(folder: Path, source: Path) -> Iterator[Path]:
 
 def finish_model(folder: Path, origin: Origin | None) -> None:
     """Adds the licences, and the settings that other programs need."""
-    add_earlier_rope_keys(folder)  # checkpoints of earlier releases lack them
+    add_earlier_rope_keys(folder)
     write_generation_config(folder)
     for file in origin.files if origin else ():
         shutil.copyfile(file, folder / file.name)

@@ -41,7 +41,6 @@ CREATE INDEX IF NOT EXISTS feedback_answer ON feedback (answer_id);
 CREATE INDEX IF NOT EXISTS feedback_state ON feedback (state);
 PRAGMA user_version = {FORMAT};
 """
-# A table of its own, with which earlier releases still open the file.
 _COMMENTS = """CREATE TABLE IF NOT EXISTS comments (
     number INTEGER PRIMARY KEY REFERENCES feedback (number) ON DELETE CASCADE, comment TEXT NOT NULL
 )"""

@@ -31,7 +31,7 @@ Side = Literal["train", "heldout"]
 def read_seen(version: Version, lines: Sequence[Line]) -> list[SeenQuestion]:
     """What a version has trained on or held out. `lines` are all present ones, in order. Raises QuorumError.
 
-    A run of an earlier release has no list. A line then counts as trained on unless the run's digests or its look-up
+    If its run has no list of questions, a line counts as trained on unless the run's digests or its look-up
     show that it was not.
     """
     if (seen := read_questions(version.run)) is not None:

@@ -19,7 +19,7 @@ class _Score:
     questions: int | None
     """None if the run did not record their number."""
     answers: Evaluated | None = None
-    """None for runs of earlier releases."""
+    """None if the run has not recorded it."""
     asked: int | None = None
     """Questions of this evaluation. A resume may have changed evaluation.tasks since."""
 

@@ -26,7 +26,7 @@ from records.run_settings import read_settings
 from records.stage_marks import BEGUN, MARKS, Mark, has_all_marks, list_folders, locking_marks, parse_hash, read_marks
 
 DEFAULT_CACHES = (".cache/sft", ".cache/warmup")
-"""Beside the index. The second is that of the first release."""
+"""Beside the index. Stages may lie in either."""
 
 
 class StageNotDeleted(QuorumError):
@@ -152,7 +152,7 @@ def _read_needs(run: Path) -> _Needs:
 
 def _find_doubt(cache: Path, stage_hash: str, marks: Iterable[Mark]) -> str | None:
     if not has_all_marks(cache, stage_hash):
-        return "an earlier release or another cache has made it, so its users are not recorded"
+        return "not all of its users are recorded in this cache"
     for mark in marks:
         places = mark.locate(cache)
         if mark.in_bucket or not any(_is_in_sight(place.parent, mark, cache) for place in places):

@@ -47,7 +47,7 @@ def _question(answers: list[tuple[str, str, ShownAnswer]]) -> QuestionView:
 
 
 def answers_over_time(course: Course) -> tuple[QuestionView, ...]:
-    """The questions whose answers the evaluations kept as text; none for runs of earlier releases."""
+    """The questions whose answers the evaluations kept as text."""
     by_task: dict[str, list[tuple[str, str, ShownAnswer]]] = {}
     for score in course.scores:
         if score.answers is not None:

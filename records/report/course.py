@@ -25,9 +25,9 @@ class Score:
     """Counted within its stage."""
     accuracy: float
     count: int | None
-    """Scored questions. The SFT stages of earlier releases did not record them."""
+    """Scored questions, if the row has recorded them."""
     answers: Evaluated | None
-    """None for runs of earlier releases."""
+    """None if the row has not recorded it."""
     series: Series = ()
     """Equal for the scores of a stage that may be compared with each other."""
 
@@ -78,7 +78,7 @@ def split_scores(scores: Sequence[Score]) -> list[list[Score]]:
 
 
 def kept_in_sft(rows: Rows, scores: Sequence[Score]) -> Score | None:
-    """The evaluation of the policy that the SFT stage keeps. Earlier releases always kept the best after step 0."""
+    """The evaluation of the policy that the SFT stage keeps. If no row names it, it is the best after step 0."""
     said = [row["sft/kept_step"] for row in rows if row.get("sft/kept_step") is not None]
     possible = [one for one in scores if (one.step == said[-1] if said else one.step)]
     return max(possible, key=lambda one: one.accuracy, default=None)

@@ -1,4 +1,4 @@
-"""The shares of a step's groups that teach nothing, from metrics that the runs of every release have."""
+"""The shares of a step's groups that teach nothing, from metrics that every run has."""
 
 from records.equal_rewards import Row
 from records.notice_advice import Settings

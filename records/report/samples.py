@@ -125,7 +125,7 @@ def _completion(row: Json, count: int) -> CompletionView:
 
 
 def _unscorable(row: Json) -> str:
-    """The word "unscorable" with its cause. Rows of older runs have no cause."""
+    """The word "unscorable" with its cause, if the row has one."""
     cause = row.get("cause")
     return f"unscorable: {cause}" if cause else "unscorable"
 

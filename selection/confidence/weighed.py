@@ -108,7 +108,7 @@ class Weighed:
     lookup_leads: bool = False
     confidence: Confidence | None = None
     folded: Folded | None = None
-    """None in the row of a release without folds."""
+    """None if the look-up was not cross-validated."""
     line_up: LineUp | None = None
     compared: Compared | None = None
     """None unless the run has asked all default models."""

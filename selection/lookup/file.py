@@ -71,7 +71,7 @@ def read_lookup(folder: str | Path) -> Lookup | None:
 def read_replies(folder: Path) -> Sequence[str]:
     """The texts from which an engine drafts; none without a look-up. Raises QuorumError.
 
-    The look-up of an earlier release has only the user's queries. They share names and conditions with what the model
+    A look-up without replies gives the user's queries. They share names and conditions with what the model
     writes, and to translate them would need the database and take seconds.
     """
     if (lookup := read_lookup(folder)) is None:
