@@ -1,5 +1,1 @@
 """Official scores of policies, hosted models and prediction files on Spider and BIRD."""
-
-from conf.moved_modules import install
-
-install()

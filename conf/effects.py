@@ -2,13 +2,11 @@
 
 The schema names the conditions of a setting beside its field (`Needs`, conf/schema/base.py). In a section with a field
 `enabled`, all other fields need `enabled=true`. Only settings that a user wrote are checked, on the command line or in
-an experiment; defaults are not. Such a setting gets a warning if a release accepted it (conf/moved.py), and is refused
-otherwise.
+an experiment; defaults are not. Such a setting gets a warning.
 
-A later setting may switch off what an earlier one configured. The command line may switch off parts of an experiment,
-without a warning. A later override may switch off an earlier one, for example one that a script always passes, with a
-warning. conf/load.py accepts a written value that equals the value the configuration has anyway, so that a sweep can
-include it. A value that switches its setting off asks for nothing, and so is always accepted.
+The command line may switch off parts of an experiment, without a warning. conf/load.py gives none either for a written
+value that equals the value the configuration has anyway, so that a sweep can include it. A value that switches its
+setting off asks for nothing, and so never gets one.
 """
 
 import re
@@ -18,7 +16,6 @@ from typing import Any
 
 from pydantic import BaseModel
 
-from conf.moved import LATER_CAUSES, accepted_without_effect
 from conf.schema.base import Needs, Section
 
 EXPERIMENT, COMMAND_LINE = 1, 2
@@ -60,14 +57,8 @@ class Idle:
     """The condition that is not met, and what to write instead."""
     switch: bool
     """Whether it is a switch that was turned on without effect. That counts even if it is the default."""
-    causes: frozenset[str]
-    """The settings whose values take its effect away."""
     overridden: bool
-    """Whether one of them was written later."""
-
-    def was_accepted(self, command: str) -> bool:
-        """Whether a release accepted this. `command` is the name of the command's YAML file."""
-        return self.overridden or (accepted_without_effect(command, self.name) and not self.causes <= LATER_CAUSES)
+    """Whether a setting that takes its effect away was written later."""
 
 
 def without_effect(config: BaseModel, written: Written) -> Iterator[Idle]:
@@ -101,7 +92,6 @@ def _unmet(config: BaseModel, written: Written, name: str) -> Iterator[Idle]:
             name=name,
             sentence=_sentence(name, conditions),
             switch=needs.off is not None,
-            causes=frozenset(one.name for one in conditions),
             overridden=written.settings[name] < max(written.when(one.name) for one in conditions),
         )
 

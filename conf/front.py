@@ -15,7 +15,6 @@ from contextlib import contextmanager
 from typing import TextIO
 
 from conf.garbage import collect_rarely
-from conf.moved import VERB_MODULES, present_verb
 from conf.verbs import ELSEWHERE, GROUPS, SETTINGS, SPECIAL, VERBS, Verb, schema_of
 
 __all__ = ["GROUPS", "SETTINGS", "VERBS", "main", "overview", "schema_of"]
@@ -32,8 +31,6 @@ def main() -> None:
 
 
 def _run(arguments: list[str]) -> None:
-    earlier = VERB_MODULES.get(arguments[0]) if arguments else None
-    arguments = present_verb(arguments)
     for verb, (module, _) in VERBS.items():
         if tuple(arguments[: len(verb)]) == verb:
             rest = arguments[len(verb) :]
@@ -42,7 +39,7 @@ def _run(arguments: list[str]) -> None:
             sys.argv = [f"quorum {' '.join(verb)}", *rest]
             if verb in _WAITED_FOR:
                 collect_rarely()
-            runpy.run_module(earlier or module, run_name="__main__", alter_sys=True)
+            runpy.run_module(module, run_name="__main__", alter_sys=True)
             return
     if arguments == ["--version"]:
         from importlib.metadata import version

@@ -14,7 +14,7 @@ import shlex
 from collections.abc import Collection, Sequence
 from functools import partial, reduce
 from types import NoneType
-from typing import Any, TypeVar, cast, get_args, get_origin
+from typing import Any, TypeVar, get_args, get_origin
 
 from hydra.core.override_parser.types import Override
 from hydra.errors import HydraException
@@ -27,7 +27,6 @@ from conf.effects import COMMAND_LINE, EXPERIMENT, Written, sections, without_ef
 from conf.errors import ConfigError, first_line
 from conf.evaluation_points import replace_points
 from conf.explain import explain_validation, fields_at, nearest
-from conf.moved_settings import EARLIER_OPTIONS, present_overrides, present_values
 from conf.notice import warn_once
 from conf.options import chosen_groups, list_options, preset
 from conf.own_data import load_implied
@@ -46,17 +45,15 @@ Config = TypeVar("Config", bound=BaseModel)
 def load(schema: type[Config], primary: str, overrides: Sequence[str], *, of_files: Collection[str] = ()) -> Config:
     """Composes `primary`.yaml with Hydra overrides and validates it.
 
-    An earlier name gets a warning on stderr, once in a process. So does a setting without effect that a release
-    accepted (conf/moved.py), and one that `of_files` names: a user's file serves several jobs, and may list every
-    default.
+    A setting without effect gets a warning on stderr, once in a process. One that `of_files` names gets none while it
+    has its default, because a user's file serves several jobs, and may list every default.
 
     Raises:
         ConfigError: an override cannot be parsed, names an unknown setting, or the schema refuses its value.
     """
     refuse_stray_words(schema, primary, overrides)
-    present = present_overrides(schema, overrides)
     attempt = partial(_load, schema, primary, of_files=of_files)
-    config, warnings = load_implied(present, attempt) if primary == "train" else attempt(present)
+    config, warnings = load_implied(overrides, attempt) if primary == "train" else attempt(overrides)
     for sentence in warnings:
         warn_once(visible(sentence))
     return config.usable() if isinstance(config, Section) else config
@@ -75,15 +72,12 @@ def _load(
     prepared = [*_of_other_variants(primary, prepared), *prepared]
     prepared += replace_points(primary, prepared, _written(primary, prepared))
     config = _validated(schema, primary, prepared)
-    refusals = [sentence for section in sections(config) for sentence in section.no_effect()]
     warnings = [sentence for section in sections(config) for sentence in section.doubts()]
     for one in without_effect(config, _written(primary, prepared)):
         if one.name in of_files:
             warnings += [] if _has_default(config, primary, one.name) else [one.sentence]
         elif one.switch or not _holds_anyway(config, primary, prepared, one.name):
-            (warnings if one.was_accepted(primary) else refusals).append(one.sentence)
-    if refusals:
-        raise ConfigError("\n".join(refusals))
+            warnings.append(one.sentence)
     return config, warnings
 
 
@@ -137,7 +131,6 @@ def _validated(schema: type[Config], primary: str, prepared: Sequence[str]) -> C
         if "database" in name:
             refuse_server_address(str(OmegaConf.select(OmegaConf.create(values), name)))
         raise ConfigError(f"{name}: {NO_PASSWORD}")
-    present_values(schema, primary, cast(dict[str, Any], values))
     try:
         return schema.model_validate(values)
     except ValidationError as error:
@@ -307,7 +300,7 @@ def _items(typed: str) -> list[str]:
 def _check_option(group: str, option: Any, options: list[str]) -> None:
     if not isinstance(option, str):
         raise ConfigError(f"{group}={option}: choose one of {', '.join(options)}")
-    if option in options or f"{group}={option}" in EARLIER_OPTIONS.values():
+    if option in options:
         return
     if option.lower().endswith(YAML_SUFFIXES) and os.path.isfile(option):
         raise ConfigError(f"{group}= takes a name: for a file of settings write config={shlex.quote(option)}")

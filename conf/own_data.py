@@ -9,12 +9,10 @@ still refuse a setting or take its effect away. One line says which experiment w
 
 import json
 import os
-import re
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from pathlib import Path
 from typing import Any, TypeVar
 
-from conf.changed_presets import list_earlier_overrides
 from conf.errors import ConfigError
 from conf.notice import note_once
 from conf.options import groups, option_values, settings_of
@@ -115,7 +113,7 @@ def load_implied(
     ConfigError.
     """
     if not defaults_to_own_data(overrides):
-        return _load_named(overrides, load)
+        return load(with_implied(overrides))
     try:
         config, warnings = load(with_implied(overrides))
     except ConfigError as refusal:
@@ -136,30 +134,6 @@ def load_implied(
             return usual
     _note_own_data(config)
     return config, warnings
-
-
-def _load_named(
-    overrides: Sequence[str], load: Callable[[Sequence[str]], tuple[Config, list[str]]]
-) -> tuple[Config, list[str]]:
-    """A line that fits only the earlier values of its experiment gets those, with a warning. Raises ConfigError."""
-    try:
-        return load(with_implied(overrides))
-    except ConfigError as refusal:
-        typed = typed_values(overrides)
-        earlier = list_earlier_overrides(typed)
-        if not earlier:
-            raise
-        try:
-            config, warnings = load(with_implied([*earlier, *overrides]))
-        except ConfigError:
-            raise refusal from None
-        reason = str(refusal).partition("\n")[0]
-    notice = (
-        f"experiment={typed['experiment']} has its values of 0.6.0 ({' '.join(earlier)}), because your settings do "
-        f"not fit the present ones: {reason}"
-    )
-    implied = typed_values(earlier)
-    return config, [notice, *(sentence for sentence in warnings if re.split("[ =]", sentence)[0] not in implied)]
 
 
 def _note_usual(conflict: str) -> None:

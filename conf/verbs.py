@@ -3,8 +3,6 @@
 from importlib import import_module
 from typing import TYPE_CHECKING
 
-from conf.moved import MODULES
-
 if TYPE_CHECKING:
     from pydantic import BaseModel
 
@@ -166,7 +164,7 @@ SWEEPS = ("trainer", "trainer.sft")
 
 
 def schema_of(module: str) -> tuple[type["BaseModel"], str]:
-    """The schema of a module in SETTINGS, also under an earlier name, and the name of its YAML file."""
-    place, primary = SETTINGS[module if module in SETTINGS else MODULES[module]]
+    """The schema of a module in SETTINGS, and the name of its YAML file."""
+    place, primary = SETTINGS[module]
     name, _, section = place.rpartition(".")
     return getattr(import_module(f"conf.schema.{name}"), section), primary

@@ -28,7 +28,7 @@ from records.report.page import picture
 from records.statistics.intervals import share_interval
 from rollout.tasks import load_tasks
 from rollout.tasks.records import evenly_spaced
-from trainer.planned_runs import PlannedRun, check_earlier_runs, finished, train, with_earlier_defaults
+from trainer.planned_runs import PlannedRun, check_earlier_runs, finished, train
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -54,7 +54,7 @@ def planned(config: DataSizesConfig) -> list[PlannedRun]:
             f"nothing would be measured in {sft.steps} steps: settings=[sft.evaluate=true,sft.every=N] does it every N "
             "steps"
         )
-    return with_earlier_defaults(plans)
+    return plans
 
 
 def _plan(config: DataSizesConfig, size: int) -> PlannedRun:

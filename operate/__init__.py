@@ -1,5 +1,1 @@
 """Commands for trained policies and running jobs: submit, jobs, watch, ask, export, serve, replay."""
-
-from conf.moved_modules import install
-
-install()

@@ -1,5 +1,1 @@
 """The records of a run: its folder, checkpoints, metrics and report, the index of all runs, and statistics."""
-
-from conf.moved_modules import install
-
-install()

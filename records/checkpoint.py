@@ -111,19 +111,11 @@ class Checkpoint:
 
 class CheckpointStore:
     """The checkpoints of one run, `folder`/step-000N. It keeps the newest `keep`, the one that `latest` returned
-    last, those that `spared` and `best` return, and those from which another run has started.
+    last, those that `spared` returns, and those from which another run has started.
     """
 
-    def __init__(
-        self,
-        folder: Path,
-        *,
-        keep: int,
-        spared: Callable[[], Iterable[Path]] = tuple,
-        best: Callable[[], Path | None] | None = None,
-    ) -> None:
+    def __init__(self, folder: Path, *, keep: int, spared: Callable[[], Iterable[Path]] = tuple) -> None:
         self._folder = folder
-        self._best = best
         self._spared = spared
         self._keep = keep
         self._in_use: Path | None = None
@@ -197,8 +189,7 @@ class CheckpointStore:
         return None
 
     def _prune(self) -> None:
-        best = self._best() if self._best else None
-        spared = {folder.resolve() for folder in (self._in_use, best, *self._spared()) if folder}
+        spared = {folder.resolve() for folder in (self._in_use, *self._spared()) if folder}
         for folder in finished_checkpoints(self._folder)[: -self._keep]:
             if folder.resolve() not in spared and not has_dependents(folder):
                 remove(folder)

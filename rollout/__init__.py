@@ -1,5 +1,1 @@
 """Makes completions: questions, prompts, vLLM engines in Ray actors, and the pool that distributes work to them."""
-
-from conf.moved_modules import install
-
-install()

@@ -5,7 +5,3 @@ questions, and choice.py lets them compete with the model's replies: by a voter 
 coefficients of weighing.py. meaning/ amends queries that conflict with the question, and confidence/ says how likely
 the answer is right.
 """
-
-from conf.moved_modules import install
-
-install()

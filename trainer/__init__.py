@@ -1,5 +1,1 @@
 """Trains the policy: supervised fine-tuning, the GRPO pipeline, the learner, and the run around them."""
-
-from conf.moved_modules import install
-
-install()

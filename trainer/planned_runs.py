@@ -2,17 +2,15 @@
 
 import json
 import re
-from collections.abc import Iterable, Sequence
-from dataclasses import dataclass, replace
+from collections.abc import Iterable
+from dataclasses import dataclass
 from pathlib import Path
-from typing import Any, Literal, TypeVar
+from typing import Any, Literal
 
-from conf.changed_presets import CHANGED, EARLIER_EXPERIMENTS
 from conf.errors import ConfigError
-from conf.load import load, quoted
+from conf.load import load
 from conf.logged_process import RunFailed, run_process
 from conf.options import flat
-from conf.own_data import typed_values
 from conf.paths import absolute
 from conf.processes import module_command
 from conf.schema.root import TrainConfig
@@ -26,7 +24,6 @@ RESOURCES = re.compile(
 """Names of the settings that say where a run trains, and with what resources."""
 LEARNED = ("prompt.selector", "prompt.database")
 """Settings that a run fills in from its data where they are null."""
-EMBEDDER = "reward.memory.embedder"
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -45,43 +42,6 @@ class PlannedRun:
         return self.folder.with_name(f"{self.name}.log")
 
 
-Plan = TypeVar("Plan", bound=PlannedRun)
-
-
-def with_earlier_defaults(plans: Sequence[Plan]) -> list[Plan]:
-    """The plans of a study that began before a default changed, with the default of that time. Runs that have not
-    begun get it too, since they are compared with the others. What a plan writes itself stays.
-    """
-    plans = _with_earlier_experiments(plans)
-    begun = [plan for plan in plans if _has_begun(plan)]
-    earlier: dict[str, tuple[object, object]] = {}
-    for plan in begun:
-        saved = _read_defaults(read_config(plan.folder))
-        for name, today in _read_defaults(_load_values(plan)).items():
-            if _has_changed(name, saved[name], today) and not _writes(plan, name):
-                earlier[name] = (saved[name], today)
-    return [_with_values(plan, earlier) for plan in plans] if earlier else list(plans)
-
-
-def _with_earlier_experiments(plans: Sequence[Plan]) -> Sequence[Plan]:
-    """The plans with their experiment's earlier values, if these fit the begun runs better."""
-    differences = _count_differences(plans)
-    if not differences:
-        return plans
-    earlier = []
-    for plan in plans:
-        overrides = EARLIER_EXPERIMENTS.get(typed_values(plan.arguments).get("experiment", ""), ())
-        earlier.append(replace(plan, arguments=(*overrides, *plan.arguments)))
-    try:
-        return earlier if _count_differences(earlier) < differences else plans
-    except ConfigError:  # the study names a setting that only the present experiment can use
-        return plans
-
-
-def _count_differences(plans: Iterable[PlannedRun]) -> int:
-    return sum(len(_list_differences(plan)) for plan in plans)
-
-
 def _list_differences(plan: PlannedRun) -> list[str]:
     """Each setting in which a begun run differs from its plan, as `name=saved, not planned`."""
     if not _has_begun(plan):
@@ -93,41 +53,6 @@ def _list_differences(plan: PlannedRun) -> list[str]:
         if saved.get(name, value) != value and not RESOURCES.fullmatch(name):
             differences.append(f"{name}={saved[name]}, not {value}")
     return differences
-
-
-def _read_defaults(values: dict[str, Any]) -> dict[str, object]:
-    """The values of the settings whose default has changed."""
-    named = dict(flat(values))
-    found = {name: named.get(name, change.earlier) for name, change in CHANGED.items()}
-    return found | {EMBEDDER: values.get("reward", {}).get("memory", {}).get("embedder")}
-
-
-def _has_changed(name: str, saved: object, today: object) -> bool:
-    if name == EMBEDDER:
-        return saved is not None and saved != today
-    return (saved, today) == CHANGED[name]
-
-
-def _writes(plan: PlannedRun, name: str) -> bool:
-    """Whether an argument names the setting, a part of it, or a section whose value names it."""
-    last = name.rpartition(".")[2]
-    for argument in plan.arguments:
-        key, _, value = argument.lstrip("+~").partition("=")
-        if f"{key}.".startswith(f"{name}.") or (name.startswith(f"{key}.") and f"{last}:" in value):
-            return True
-    return False
-
-
-def _with_values(plan: Plan, earlier: dict[str, tuple[object, object]]) -> Plan:
-    """`earlier` has, by setting, the value of the begun runs and the present one that it replaces."""
-    own = _read_defaults(_load_values(plan))
-    kept = {name: saved for name, (saved, today) in earlier.items() if own[name] == today and not _writes(plan, name)}
-    overrides = (f"{name}={_format_value(value)}" for name, value in flat(kept))
-    return replace(plan, arguments=(*plan.arguments, *overrides))
-
-
-def _format_value(value: object) -> str:
-    return quoted(value) if isinstance(value, str) else json.dumps(value)
 
 
 def _has_begun(plan: PlannedRun) -> bool:

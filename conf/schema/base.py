@@ -23,16 +23,11 @@ class Section(BaseModel):
         frozen=True, extra="forbid", use_attribute_docstrings=True, allow_inf_nan=False, protected_namespaces=()
     )
 
-    def no_effect(self) -> Iterator[str]:
-        """One sentence for each value that has no effect together with others, if `Needs` cannot express that.
-
-        The command is refused with them. It is called only when a command starts, so saved configurations stay
-        readable.
-        """
-        return iter(())
-
     def doubts(self) -> Iterator[str]:
-        """Like `no_effect`, for values that a release accepted. Each sentence is a warning, and the command starts."""
+        """One warning for each value that is doubtful, or that has no effect in a way that `Needs` cannot express.
+
+        It is called only when a command starts, and the command goes on.
+        """
         return iter(())
 
     def usable(self) -> Self:
@@ -45,7 +40,7 @@ class Section(BaseModel):
 
 class Needs:
     """The conditions of a setting or of a whole section. If none of them holds, the setting has no effect, and a user
-    who writes it gets an error, or a warning if a release accepted it (conf/effects.py).
+    who writes it gets a warning (conf/effects.py).
 
     A condition is a name, an operator (=, != or >) and a value: "cluster.accelerator=gpu", "algo.kl.coefficient>0",
     "model.api!=null". For a list, `=` means that it contains the value, and an empty list equals null. A name that
@@ -57,7 +52,7 @@ class Needs:
 
         alpha: Annotated[PositiveFloat, Needs(".rank>0")] = 32.0
 
-    `off` is the value of a switch that is always accepted, even if no condition holds.
+    `off` is the value of a switch that gets no warning, even if no condition holds.
 
         fused_decoding: Annotated[bool, Needs(".threads=1", off=False)] = True
     """

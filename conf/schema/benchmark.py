@@ -7,14 +7,10 @@ from pydantic import BeforeValidator, Field, NonNegativeInt, PositiveInt, Privat
 from conf.schema.base import ModelText, Needs, PathText, Section, Word
 from conf.schema.data import DemoData, Observations
 from conf.schema.endpoint import EndpointConfig
-from conf.schema.question_sets import (  # noqa: F401 (programs import all of them from here)
+from conf.schema.question_sets import (
     BirdQuestions,
-    CosqlQuestions,
-    DialogLines,
     DialogQuestions,
-    InteractQuestions,
     JsonlQuestions,
-    SparcQuestions,
     SpiderQuestions,
     WtqQuestions,
 )

@@ -209,20 +209,11 @@ class TrainConfig(Section):
         """Whether GRPO or SFT computes several sequences in one row."""
         return self.learner.packing == "shared_prefix" or (self.sft.enabled and self.sft.packing == "shared_prefix")
 
-    def no_effect(self) -> Iterator[str]:
-        """Refuses settings that change only the total reward when the advantage uses raw components."""
-        execution, atomic = self.reward.execution, self.reward.atomic
-        instead = ["reward.execution.constant_answer=score"] * (execution.constant_answer == "wrong")
-        instead += ["reward.execution.wrong_result=1"] * (execution.wrong_result != 1.0)
-        instead += ["reward.atomic.needs_execution=true"] * (atomic.enabled and not atomic.needs_execution)
-        if instead and self.algo.advantage.rewards != "total":
-            yield _only_the_total([*self._without_ranks_and_penalties, *instead])
-
     def doubts(self) -> Iterator[str]:
         if self.algo.advantage.rewards == "total":
             yield from wrong_earns_most(self.reward)
-        elif self._without_ranks_and_penalties:
-            yield _only_the_total(self._without_ranks_and_penalties)
+        elif instead := self._switch_off_total_rules():
+            yield _only_the_total(instead)
         if self._follows_publication:
             yield PUBLISHED_LOSES
         if self.model.type == "pretrained" and self.model.random_weights and not self.sft.enabled:
@@ -293,9 +284,13 @@ class TrainConfig(Section):
         limit = self.rollout.engine.max_model_len or 0
         return self.model.max_positions if self.model.type == "tiny" and self.model.max_positions < limit else None
 
-    @property
-    def _without_ranks_and_penalties(self) -> list[str]:
-        """The overrides that switch off the penalties and the ranking, as far as they are on."""
+    def _switch_off_total_rules(self) -> list[str]:
+        """Returns the overrides that switch off the rules that change only the total reward, as far as they are on."""
+        execution, atomic = self.reward.execution, self.reward.atomic
         weights: dict[str, float] = self.reward.penalties.model_dump()
-        penalties = [f"reward.penalties.{name}=0" for name, weight in weights.items() if weight]
-        return penalties + ["reward.rank_correct_first=false"] * self.reward.rank_correct_first
+        is_on = {f"reward.penalties.{name}=0": bool(weight) for name, weight in weights.items()}
+        is_on["reward.rank_correct_first=false"] = self.reward.rank_correct_first
+        is_on["reward.execution.constant_answer=score"] = execution.constant_answer == "wrong"
+        is_on["reward.execution.wrong_result=1"] = execution.wrong_result != 1.0
+        is_on["reward.atomic.needs_execution=true"] = atomic.enabled and not atomic.needs_execution
+        return [override for override in is_on if is_on[override]]

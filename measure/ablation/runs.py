@@ -3,7 +3,7 @@
 import hashlib
 import re
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from pathlib import Path
 from typing import get_args
 
@@ -12,9 +12,8 @@ from conf.load import load, quoted
 from conf.schema.measure import Ablated, AblationConfig, split_variant
 from conf.schema.root import TrainConfig
 from measure.ablation.arms import REFERENCE, arm_settings
-from records.run_folder import CONFIG, has_rows, read_config
 from rewards.components.list import PUBLISHED, components
-from trainer.planned_runs import PlannedRun, with_earlier_defaults
+from trainer.planned_runs import PlannedRun
 from trainer.sweep import labelled
 
 LONGEST_NAME = 80
@@ -34,11 +33,7 @@ def planned(config: AblationConfig) -> list[VariantRun]:
     Raises ConfigError for settings that the trainer refuses, and for a variant that would change nothing.
     """
     variants = _list_variants(config)
-    plans = [_plan(config, variant, seed) for seed in dict.fromkeys(config.seeds) for variant in variants]
-    kept = with_earlier_defaults(plans)
-    if kept == plans:
-        return plans
-    return [replace(plan, config=load(TrainConfig, "train", plan.arguments)) for plan in kept]
+    return [_plan(config, variant, seed) for seed in dict.fromkeys(config.seeds) for variant in variants]
 
 
 def find_unpaired(plans: Sequence[VariantRun]) -> Iterator[str]:
@@ -116,7 +111,7 @@ def _plan(config: AblationConfig, variant: str, seed: int) -> VariantRun:
         f"evaluation.n={config.n}",
         "evaluation.instances=primary",
     )
-    lifted = () if _began_with_limits(folder) else _lift_limits(load(TrainConfig, "train", (*first, *config.settings)))
+    lifted = _lift_limits(load(TrainConfig, "train", (*first, *config.settings)))
     arguments = arm_settings(variant, (*first, *lifted, *config.settings))
     loaded = load(TrainConfig, "train", arguments)
     return VariantRun(variant=variant, seed=seed, folder=folder, arguments=arguments, config=loaded)
@@ -130,11 +125,3 @@ def _lift_limits(config: TrainConfig) -> tuple[str, ...]:
     if config.sft.enabled and config.sft.minutes is None and config.sft_minutes is not None:
         lifted.append(f"sft.minutes={config.sft_minutes!r}")
     return tuple(lifted)
-
-
-def _began_with_limits(folder: Path) -> bool:
-    """A run that began with the experiment's limits keeps its settings."""
-    if not has_rows(folder) or not (folder / CONFIG).is_file():
-        return False
-    saved = read_config(folder)
-    return bool(saved["pipeline"].get("minutes") or saved["evaluation"].get("patience"))

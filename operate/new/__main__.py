@@ -20,25 +20,12 @@ Examples:
 
 import sys
 from argparse import Namespace
-from collections.abc import Mapping
-from pathlib import Path
-from typing import TYPE_CHECKING
 
 from conf.arguments import parser
 from conf.events import Lines, listening
 from conf.garbage import postpone_full_collections
 from conf.terminal import say, tell_errors, visible
 from operate.new.progress import Progress
-
-if TYPE_CHECKING:
-    from operate.new.project import Project
-
-
-def start_project(project: "Project", questions: Path | None, columns: Mapping[str, str]) -> list[str]:
-    """That of operate/new/start.py, without lines of progress. Raises QuorumError."""
-    from operate.new import start
-
-    return start.start_project(project, questions, columns, Progress(say))
 
 
 @postpone_full_collections()

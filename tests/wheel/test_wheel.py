@@ -6,7 +6,6 @@ import zipfile
 import pytest
 
 from conf import PACKAGES
-from conf.moved import MODULES
 from tests.support.databases.dogs import write_dogs
 
 pytestmark = pytest.mark.integration
@@ -34,11 +33,3 @@ def test_a_program_with_modules_of_our_names_scores_a_query(installed, tmp_path)
     (tmp_path / "program.py").write_text(PROGRAM)
     ended = subprocess.run(["python", "program.py"], cwd=tmp_path, env=installed, capture_output=True, text=True)
     assert ended.stdout == "user True True\n", ended.stderr
-
-
-def test_an_earlier_module_runs(installed, tmp_path):
-    earlier = "trainer.export"
-    command = ["python", "-m", earlier, "--help"]
-    ended = subprocess.run(command, cwd=tmp_path, env=installed, capture_output=True, text=True)
-    assert "--to FOLDER" in ended.stdout, ended.stderr
-    assert MODULES[earlier] in ended.stderr

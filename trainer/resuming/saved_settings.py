@@ -15,14 +15,12 @@ from typing import Any
 
 from pydantic import ValidationError
 
-from conf.changed_presets import CHANGED_OPTION, with_earlier_values
 from conf.errors import ConfigError
 from conf.explain import explain_validation, fields_at
 from conf.functions import parse_function
 from conf.hub_data import on_hub
 from conf.migration import WHEN_ABSENT as WHEN_ABSENT
-from conf.moved import moved
-from conf.options import FOLDER, chosen_groups, flat, groups, option_values, settings_of
+from conf.options import chosen_groups, flat, groups, option_values, settings_of
 from conf.paths import kinds, split_checkpoint
 from conf.schema.base import Kind
 from conf.schema.root import TrainConfig
@@ -82,27 +80,19 @@ def _put(values: dict[str, Any], name: str, value: object) -> dict[str, Any]:
 
 
 def _written(overrides: Sequence[str], saved: Mapping[str, Any], today: Mapping[str, Any]) -> set[str]:
-    """The present dotted names of the settings that the command decides. `saved` and `today` are by dotted name.
+    """The dotted names of the settings that the command decides. `saved` and `today` are by dotted name.
 
     An experiment decides nothing: it gave the run its first values, and may have changed since.
     """
-    typed: dict[str, Any] = {}
-    for override in overrides:
-        name, _, text = override.lstrip("+~").partition("=")
-        # The present name of a setting can depend on whether its value is a text.
-        typed |= flat(moved(_put({}, name.strip(), None if text.isdecimal() or text == "null" else text)))
+    pairs = (override.lstrip("+~").partition("=") for override in overrides)
+    typed = {name.strip(): text for name, _, text in pairs}
     available = groups()
     written = {*OF_THE_COMMAND, *(typed.keys() - available.keys())}
     experiment = typed.get("experiment", chosen_groups("train")["experiment"])
     above = written | (settings_of(experiment)[1].keys() if experiment in available["experiment"] else set())
     for group in typed.keys() & available.keys() - {"experiment"}:
-        # With those in folders below: a run may have an option of an earlier release.
-        files = (file.relative_to(FOLDER / group).with_suffix("") for file in (FOLDER / group).rglob("*.yaml"))
-        options = [option_values(group, str(file)) for file in files]
-        chosen = _newly_chosen(options, above, saved, today)
-        if chosen and typed[group] == CHANGED_OPTION:  # the run may have this option as an earlier release had it
-            chosen = _newly_chosen(options, above, saved, with_earlier_values(today))
-        written |= chosen
+        options = [option_values(group, option) for option in available[group]]
+        written |= _newly_chosen(options, above, saved, today)
     return written
 
 

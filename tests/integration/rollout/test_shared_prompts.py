@@ -1,9 +1,6 @@
 """What a real engine computes for the completions of one prompt, and that they still are samples of the policy."""
 
-import re
 import shutil
-import subprocess
-import sys
 from functools import partial
 from itertools import pairwise
 from pathlib import Path
@@ -89,15 +86,3 @@ def least(groups: list[dict]) -> int:
     completions = [tokens for group in groups for tokens, _, _ in group["completions"]]
     prompts = {tuple(group["prompt"]) for group in groups}
     return sum(len(prompt) - 1 for prompt in prompts) + sum(len(tokens) for tokens in completions)
-
-
-@pytest.mark.slow
-def test_the_benchmark_samples_with_and_without_the_fused_forward_pass(tiny_policy: Path) -> None:
-    sizes = {"prompt-tokens": 40, "group-size": 4, "completion-tokens": 8, "batches": 1, "rounds": 1}
-    options = [f"--{name}={value}" for name, value in sizes.items()]
-    command = [sys.executable, "-m", "measure.engine", str(tiny_policy), *options]
-    done = subprocess.run(command, capture_output=True, text=True, timeout=300, check=False)
-    assert done.returncode == 0, done.stderr
-    found = re.findall(r"fused_decoding=(\w+) +(\d+) tokens/s .* ([\d.]+) ms a step", done.stdout)
-    assert [fused for fused, _, _ in found] == ["false", "true"]
-    assert all(int(rate) > 0 and float(step) > 0 for _, rate, step in found)

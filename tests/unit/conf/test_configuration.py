@@ -200,7 +200,6 @@ def test_finer_is_as_published_and_ranked_pays_no_cheat():
 @pytest.mark.parametrize(
     ("overrides", "said"),
     [
-        ("reward=ranked reward.execution.enabled=false", "set reward.execution.enabled=true"),
         ("reward.remote.required=false", "give reward.remote.url"),
         (
             "algo.advantage.rewards=normalised_components reward=ranked",
@@ -208,8 +207,12 @@ def test_finer_is_as_published_and_ranked_pays_no_cheat():
         ),
     ],
 )
-def test_reward_settings_without_effect_are_refused_with_what_to_write_instead(overrides, said):
-    assert said in refused(*overrides.split())
+def test_reward_settings_without_effect_are_named_with_what_to_write_instead(overrides, said):
+    assert said in " ".join(warned(overrides)[1])
+
+
+def test_a_ranking_without_the_execution_reward_is_refused():
+    assert "set reward.execution.enabled=true" in refused("reward=ranked", "reward.execution.enabled=false")
 
 
 @pytest.mark.parametrize(
@@ -235,7 +238,7 @@ def test_reward_settings_without_effect_are_refused_with_what_to_write_instead(o
         ("model=pretrained model.path=x sft=none", "model.random_weights", True, "set sft.enabled=true, or"),
     ],
 )
-def test_what_a_release_accepted_without_effect_gets_a_warning_and_keeps_its_value(others, name, value, said):
+def test_a_setting_without_effect_gets_a_warning_and_keeps_its_value(others, name, value, said):
     config, (warning,) = warned(f"{others} {name}={value}")
     assert said in warning
     assert value_of(config, name) == value

@@ -1,4 +1,4 @@
-"""Nothing is silently off: a written setting without effect gets a warning or a refusal, with advice."""
+"""Nothing is silently off: a written setting without effect gets a warning, with advice."""
 
 import re
 import shlex
@@ -14,10 +14,11 @@ from conf.errors import ConfigError
 from conf.explain import dotted_keys, fields_at
 from conf.front import VERBS
 from conf.load import load
+from conf.notice import warn_once
 from conf.options import FOLDER, groups, settings_of
 from conf.schema.base import Needs
-from conf.schema.benchmark import JsonlBenchmark, SpiderBenchmark
-from conf.schema.measure import AblationConfig, SimulationConfig
+from conf.schema.benchmark import SpiderBenchmark
+from conf.schema.measure import AblationConfig, RewardBenchmarkConfig, SimulationConfig
 from conf.schema.root import PUBLISHED_LOSES, TrainConfig
 from conf.schema.selector import SELECTOR_MARK
 from conf.sweep import combinations
@@ -26,7 +27,7 @@ from tests.support.commands.schemas import commands
 from tests.support.paths import ROOT
 from tests.support.warned import value_of, warned
 
-ACCEPTED = [
+WITHOUT_EFFECT = [
     ("algo.kl.place=reward", "algo.kl.coefficient=0.0: set algo.kl.coefficient above 0"),
     ("algo.loss.epsilon_high=0.3", "algo.updates_per_step=1: set algo.updates_per_step above 1"),
     ("algo.importance.max_token_staleness=1", "pipeline.max_staleness=0: set pipeline.max_staleness above 0"),
@@ -34,41 +35,35 @@ ACCEPTED = [
     ("rollout.engine.gpu_memory_utilization=0.5", "cluster.accelerator=cpu: set cluster.accelerator=gpu"),
     ("logging.wandb.project=mine", "logging.wandb.mode=disabled: choose another logging.wandb.mode"),
     ("reward.memory.min_words=5", "reward.memory.enabled=false: set reward.memory.enabled=true"),
+    ("algo.void_turns=mask", "environment.type=none: choose another environment.type"),
     ("reward.memory={min_words: 5}", "reward.memory.enabled=false: set reward.memory.enabled=true"),
 ]
 
 
-@pytest.mark.parametrize(("written", "told"), ACCEPTED)
-def test_a_setting_without_effect_that_a_release_accepted_gets_a_warning(written: str, told: str) -> None:
+@pytest.mark.parametrize(("written", "told"), WITHOUT_EFFECT)
+def test_a_setting_without_effect_gets_a_warning(written: str, told: str) -> None:
     name, _, value = written.replace("={", ".").replace(": ", "=").rstrip("}").partition("=")
     config, said = warned([written])
     assert said == [f"{name} has no effect with {told}, or leave {name} out"]
     assert str(value_of(config, name)).removesuffix(".0") == value
 
 
-@pytest.mark.parametrize(
-    ("written", "told"),
-    [
-        ("algo.void_turns=mask", "environment.type=none: choose another environment.type"),
-        ("reward.memory.copy_overlap=0.5", "reward.memory.enabled=false: set reward.memory.enabled=true"),
-        ("sft.epochs=1 sft.steps=5", "sft.epochs=1.0: set sft.epochs=null"),
-    ],
-)
-def test_any_other_setting_without_effect_is_refused(written: str, told: str) -> None:
-    name = written.split()[-1].partition("=")[0]
-    with pytest.raises(ConfigError) as refused:
-        load(TrainConfig, "train", written.split())
-    assert str(refused.value) == f"{name} has no effect with {told}, or leave {name} out"
+@pytest.mark.parametrize("cause", ["predictions=p", "audit=gold"])
+def test_a_setting_of_a_benchmark_gets_a_warning_too(cause: str) -> None:
+    _, (said,) = warned(f"data.root=/x output=o {cause} sampling.n=3", SpiderBenchmark, "benchmark_spider")
+    assert said.startswith(f"sampling.n has no effect with {cause}")
 
 
-def test_the_same_setting_is_refused_in_a_command_or_beside_a_value_that_no_release_accepted_it_with() -> None:
-    line = "data.root=/x output=o {} sampling.n=3"
-    _, (said,) = warned(line.format("predictions=p"), SpiderBenchmark, "benchmark_spider")
-    assert said.startswith("sampling.n has no effect with predictions=p")
-    with pytest.raises(ConfigError, match="sampling.n has no effect with audit=gold"):
-        warned(line.format("audit=gold"), SpiderBenchmark, "benchmark_spider")
-    with pytest.raises(ConfigError, match="sampling.n has no effect with predictions=p"):
-        warned("data.questions=q output=o predictions=p sampling.n=3", JsonlBenchmark, "benchmark_jsonl")
+def test_a_warning_is_written_once(capsys) -> None:
+    warn_once.cache_clear()
+    for _ in range(2):
+        load(TrainConfig, "train", ["learner.lora.alpha=4"])
+    assert len(capsys.readouterr().err.splitlines()) == 1
+
+
+def test_a_measurement_of_nothing_is_a_warning() -> None:
+    config, said = warned("root=r measures=[]", RewardBenchmarkConfig, "benchmark_rewards")
+    assert (config.measures, said) == ((), ["measures=[] measures nothing: name a measure, or leave it out"])
 
 
 def test_several_ways_to_give_a_setting_its_effect_are_all_named() -> None:
@@ -128,12 +123,11 @@ def test_a_zero_that_switches_nothing_off_still_needs_an_effect() -> None:
     assert said.startswith("algo.importance.max_token_staleness has no effect with pipeline.max_staleness=0")
 
 
-def test_a_later_setting_may_switch_off_what_those_before_it_have_tuned() -> None:
+def test_the_order_of_the_command_line_does_not_change_the_warning() -> None:
     tuned, off = "reward.atomic.needs_execution=false", "reward.atomic.enabled=false"
     _, (said,) = warned([tuned, off])
     assert said.startswith("reward.atomic.needs_execution has no effect")
-    with pytest.raises(ConfigError, match="reward.atomic.needs_execution has no effect"):
-        load(TrainConfig, "train", [off, tuned])
+    assert warned([off, tuned])[1] == [said]
 
 
 def test_every_run_of_an_ablation_takes_settings_of_the_component_that_one_switches_off() -> None:
@@ -149,9 +143,9 @@ def test_a_setting_that_is_read_after_the_run_has_an_effect_without_evaluations(
 
 def test_no_held_out_file_is_read_where_databases_are_held_out() -> None:
     spider = ["data=spider", "data.root=/x", "data.heldout_databases=10"]
-    load(TrainConfig, "train", [*spider, "data.heldout_size=9"])
-    with pytest.raises(ConfigError, match="data.heldout_file has no effect with data.heldout_databases=10"):
-        load(TrainConfig, "train", [*spider, "data.heldout_file=x.json"])
+    assert warned([*spider, "data.heldout_size=9"])[1] == []
+    _, (said,) = warned([*spider, "data.heldout_file=x.json"])
+    assert said.startswith("data.heldout_file has no effect with data.heldout_databases=10")
 
 
 def test_an_empty_list_is_shown_as_one() -> None:

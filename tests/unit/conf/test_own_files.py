@@ -122,12 +122,10 @@ def test_a_wrong_file_is_refused_in_one_sentence(line, text, told, write):
         loaded(line)
 
 
-def test_a_setting_without_effect_is_refused_when_typed_and_named_in_a_file(write, capsys):
+def test_a_setting_without_effect_is_named_in_a_file(write, capsys):
     write("mine.yaml", "algo: {void_turns: mask}")
     assert loaded("config=mine.yaml").algo.void_turns == "mask"
     assert "algo.void_turns has no effect" in capsys.readouterr().err
-    with pytest.raises(ConfigError, match="algo.void_turns has no effect"):
-        loaded("config=mine.yaml algo.void_turns=mask")
 
 
 def test_one_file_serves_train_and_sft(write, capsys):

@@ -20,8 +20,6 @@ EDGES = (
     "operate.served_worker",
     "operate.starter",
     "operate.starter_tuning",
-    "measure.engine",
-    "measure.learner",
     "measure.sft_trial",
     "measure.throughput.peak",
     "measure.throughput.peer",

@@ -6,7 +6,6 @@ from functools import cache
 import pytest
 
 from conf import PACKAGES
-from conf.moved import MODULES
 from tests.support.paths import ROOT
 
 PLACES = ("README.md", "CONTRIBUTING.md", "Makefile", "docs", "docker", "examples", "trials", "tests", *PACKAGES)
@@ -42,8 +41,7 @@ def missing(texts: list[tuple[str, str]]) -> list[str]:
     for name, text in texts:
         for module in re.findall(rf"-m\W{{1,5}}((?:{OURS})(?:\.[a-z_]\w*)*)", text):
             path = ROOT / module.replace(".", "/")
-            tries_alias = name.startswith("tests/") and module in MODULES
-            if not (tries_alias or path.with_suffix(".py").is_file() or (path / "__main__.py").is_file()):
+            if not (path.with_suffix(".py").is_file() or (path / "__main__.py").is_file()):
                 found.append(f"{name}: python -m {module}")
         for file in re.findall(rf"(?<![\w/.-])((?:{OURS})/[\w/.-]*\.(?:py|c|h|j2|css|js|yaml))\b", text):
             if file not in INVENTED and not (ROOT / file).is_file():

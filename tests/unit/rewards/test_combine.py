@@ -71,8 +71,8 @@ def test_near_miss_pays_a_wrong_query_for_its_overlap_and_not_for_running(given:
 
 def test_near_miss_is_refused_where_raw_components_are_compared() -> None:
     advice = "set reward.execution.wrong_result=1 reward.atomic.needs_execution=true, or algo.advantage.rewards=total"
-    with pytest.raises(ConfigError, match=advice):
-        load(TrainConfig, "train", ["reward=near_miss", "algo.advantage.rewards=normalised_components"])
+    _, (said,) = warned("reward=near_miss algo.advantage.rewards=normalised_components")
+    assert said.endswith(advice)
 
 
 @pytest.mark.parametrize(

@@ -13,7 +13,6 @@ from benchmarks.carried import apply_carried
 from benchmarks.carriers import BenchmarkError, Prediction, Predictions, Question
 from benchmarks.comparison import read_run
 from benchmarks.repair import candidates
-from conf.errors import ConfigError
 from conf.own_files import read_command_line
 from conf.paths import absolute
 from conf.schema.benchmark import BenchmarkConfig, DialogBenchmark, JsonlBenchmark, SpiderBenchmark
@@ -161,9 +160,9 @@ def test_a_repair_that_the_infrastructure_loses_is_no_wrong_answer(
     assert (verdicts[0]["exec"], verdicts[0]["with_repair"]["exec"]) == (0, None)
 
 
-def test_gold_queries_are_not_repaired(folder: Path) -> None:
-    with pytest.raises(ConfigError, match="repair has no effect with audit=gold"):
-        configure(folder, "audit=gold", "repair=true")
+def test_gold_queries_are_not_repaired(folder: Path, capsys) -> None:
+    configure(folder, "audit=gold", "repair=true")
+    assert "repair has no effect with audit=gold" in capsys.readouterr().err
 
 
 TRAINED = {

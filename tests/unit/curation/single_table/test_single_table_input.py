@@ -97,7 +97,6 @@ def test_contradicting_settings_are_refused(tmp_path: Path) -> None:
         ([], "one of the two"),
         (["input=x", "demo.questions=5"], "one of the two"),
         (["input=x", "valid=0.5", "test=0.5"], "leave nothing to train on"),
-        (["demo.questions=5", "columns.sql=query"], "columns.sql has no effect"),
     ):
         with pytest.raises(ConfigError, match=told):
             config(tmp_path, *settings)

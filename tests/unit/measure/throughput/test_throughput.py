@@ -362,8 +362,6 @@ def test_a_kl_term_that_trl_lacks_is_refused():
         (["workload=one_database"], "a trained project or its run: give data_root=DIR"),
         (["workload=spider", "model=smollm2_135m"], "give data_root=DIR"),
         (["workload=sft", "data_root=/x"], "give model=smollm2_135m or policy=FOLDER"),
-        (["data_root=/x"], "data_root has no effect with workload=both"),
-        (["workload=sft", "data_root=/x", "policy=/p", "variants=[dropping]"], "variants has no effect"),
     ],
 )
 def test_a_comparison_on_real_questions_says_what_it_lacks(given, said):

@@ -209,8 +209,6 @@ def test_the_spending_limit_keeps_what_is_paid_and_a_higher_one_continues(serve:
         (HOW_MANY | {"expected": {"outcome": "sql", "options": ["a", "b"]}}, ["prompt=agent"], "needs a user"),
         (HOW_MANY | {"database": "gone.sqlite"}, [], "databases are missing"),
         ({"question": "?"}, [], "sql"),
-        (HOW_MANY, ["keep.recovered=0.5"], "no effect"),
-        (HOW_MANY, [PLAIN, "memory.enabled=true"], "no effect"),
         (HOW_MANY, ["model.limit_usd=1"], "needs the prices"),
         (HOW_MANY, ["prompt=agent", "environment.parser=pythonic"], "leave environment.parser out"),
     ],

@@ -2,17 +2,12 @@
 
 import base64
 import random
-import sqlite3
-from contextlib import closing
 from difflib import SequenceMatcher
-from pathlib import Path
 
 import numpy as np
 import pytest
 
-from measure.linking.joined import join_databases, rename_tables
 from rewards.sql.dialect import dialect_of
-from rewards.sql.sqlite.schema import read_schema
 from rollout.described import DescribedColumn
 from rollout.linking.features import SchemaFeatures
 from rollout.linking.roles import read_query
@@ -20,7 +15,7 @@ from rollout.linking.selector import Selector
 from rollout.linking.tables import choose_tables, shortlist_tables
 from rollout.linking.values import common_substring
 from rollout.prompt.schema import SchemaReader
-from tests.support.databases.selector import WORLDS, dog_task, write_world
+from tests.support.databases.selector import dog_task
 
 INF = np.inf
 # Tables 0, 1 and 2 in a chain, and two without keys.
@@ -89,13 +84,3 @@ def test_a_selector_of_format_1_gives_the_hints_that_its_models_know(tmp_path):
         "joins: dog.keeper_id = owner.id",
         "values: owner.town = 'São Paulo'",
     ]
-
-
-def test_joined_databases_keep_their_rows_and_keys_under_new_names(tmp_path):
-    files = [Path(write_world(tmp_path, world)) for world in (WORLDS[-1], ("cat", "owner", "lives", "fur", "street"))]
-    names = join_databases(files, joined := tmp_path / "joined.sqlite")
-    keys = {table.name: [key.other_table for key in table.foreign_keys] for table in read_schema(joined).tables}
-    assert keys == {"owner": [], "dog": ["owner"], "cat_owner": [], "cat": ["cat_owner"]}
-    sql = "SELECT lives FROM cat JOIN Owner ON keeper_id = owner.id WHERE street = (SELECT min(o.street) FROM owner o)"
-    with closing(sqlite3.connect(joined)) as connection:
-        assert connection.execute(rename_tables(sql, names[files[1]])).fetchall() == [(3,)]

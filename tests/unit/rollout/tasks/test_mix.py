@@ -22,6 +22,7 @@ from rollout.tasks import LOADERS, DataError, Stream, StreamMismatch, TaskSet, b
 from rollout.tasks.carriers import Dropped, Trace
 from rollout.tasks.mix import Turns, joined
 from tests.support.databases.dogs import write_dogs
+from tests.support.warned import warned
 
 MIX = ["data=mix", "data.spider.root=s", "data.spider.weight=3", "data.jsonl.train=own.jsonl"]
 
@@ -151,16 +152,18 @@ def test_the_mix_of_the_documentation_is_an_experiment(tmp_path: Path, monkeypat
         ([*MIX, "data.spider.weight=0"], "data.spider.weight=0: input should be greater than 0"),
         ([*MIX, "data.spider.rot=x"], r"data.spider.rot is not a setting \(did you mean root"),
         (["data.spider.root=s"], "data.spider is a setting of data=mix: choose that"),
-        (
-            [*MIX, "data.spider.heldout_databases=5", "data.spider.heldout_file=x"],
-            "data.spider.heldout_file has no effect with data.spider.heldout_databases=5",
-        ),
-        ([*MIX, "data.jsonl.heldout_size=5"], "data.jsonl.heldout_size has no effect with data.jsonl.heldout=null"),
     ],
 )
 def test_a_wrong_mix_is_refused_with_what_to_write(settings: list[str], message: str) -> None:
     with pytest.raises(ConfigError, match=message):
         load(TrainConfig, "train", settings)
+
+
+def test_a_setting_of_a_source_without_effect_gets_a_warning() -> None:
+    _, said = warned([*MIX, "data.spider.heldout_databases=5", "data.spider.heldout_file=x"])
+    assert any(
+        one.startswith("data.spider.heldout_file has no effect with data.spider.heldout_databases=5") for one in said
+    )
 
 
 def test_the_demo_and_own_questions_are_loaded_together(tmp_path: Path) -> None:

@@ -65,7 +65,6 @@ def test_a_written_setting_counts_even_with_the_default_value_and_one_left_out_s
         ("algo=grpo", "algo=dapo"),
         ("reward=finer", "reward=ranked"),
         ("reward=ranked", "reward=finer"),
-        ("reward=strict", "reward=ranked"),
         ("evaluation=voting", "evaluation=none"),
         ("algo.loss.type=dapo", "algo.loss.type=gspo"),
     ],
@@ -95,7 +94,7 @@ def test_a_run_with_earlier_names_and_without_later_settings_behaves_as_it_did()
     assert (config.sft.steps, config.data.sft_size) == (7, 11)
     assert config.sft.cache == str(Path.cwd() / "runs/.cache/warmup")
     assert (config.reward.execution.budget.clock, config.reward.execution.constant_answer) == ("present", "score")
-    assert with_saved_settings(loaded("sft.steps=9", "resume=auto"), ["warmup.steps=9"]).sft.steps == 9
+    assert with_saved_settings(loaded("sft.steps=9", "resume=auto"), ["sft.steps=9"]).sft.steps == 9
 
 
 @pytest.mark.parametrize("copied", [False, True])

@@ -1,1 +1,0 @@
-"""Measures the selector on a schema of hundreds of tables."""
