@@ -11,6 +11,8 @@ from collections.abc import Iterable, Mapping
 from contextlib import suppress
 from typing import Any
 
+from tenacity import retry, retry_if_exception_type, stop_after_attempt
+
 from conf.database_columns import find_database_column
 from conf.errors import QuorumError
 from quorum._settings import Setting, gather_settings, plain_value
@@ -109,14 +111,10 @@ def _find_scorer(settings: list[str | dict[str, Any]], databases: Place | None, 
         return _scorers[key]
 
 
+# The next call starts another process if this one was lost.
+@retry(retry=retry_if_exception_type(QuorumError), stop=stop_after_attempt(ATTEMPTS), reraise=True)
 def _score_or_raise(scorer: Scorer, example: Mapping[str, Any]) -> Score:
-    for attempt in range(1, ATTEMPTS + 1):
-        try:
-            (score,) = scorer.score_batch([example])
-        except QuorumError:  # the next call starts another process if this one was lost
-            if attempt == ATTEMPTS:
-                raise
-            continue
-        if score.reward is not None or score.cause in ("data", "policy"):
-            return score
-    raise QuorumError(f"a completion has no reward after {ATTEMPTS} attempts, and verl needs one: {score.error}")
+    (score,) = scorer.score_batch([example])
+    if score.reward is None and score.cause not in ("data", "policy"):
+        raise QuorumError(f"a completion has no reward after {ATTEMPTS} attempts, and verl needs one: {score.error}")
+    return score

@@ -284,10 +284,12 @@ class RewardClient:
 
     async def _persist(self, replica: Replica, method: str, *arguments: object) -> Any:
         """Repeats a call on the replacement when its actor is lost. Raises RewardServerLost after LOST_LIMIT losses."""
-        for attempt in range(1, LOST_LIMIT + 1):
-            try:
-                return await replica.call(method, *arguments)
-            except ActorLost as error:
-                if attempt == LOST_LIMIT:
-                    raise RewardServerLost(str(error)) from error
-        raise AssertionError("unreachable")
+        from tenacity import AsyncRetrying, retry_if_exception_type, stop_after_attempt
+
+        retrying = AsyncRetrying(
+            retry=retry_if_exception_type(ActorLost), stop=stop_after_attempt(LOST_LIMIT), reraise=True
+        )
+        try:
+            return await retrying(replica.call, method, *arguments)
+        except ActorLost as error:
+            raise RewardServerLost(str(error)) from error

@@ -59,32 +59,32 @@ def start_private_ray(cpus: int, *, metrics: bool = False) -> None:
 
     Raises RayUnavailable.
     """
+    from tenacity import RetryCallState, Retrying, retry_if_exception_type, stop_after_attempt
+
     os.environ.setdefault("RAY_worker_niceness", str(NICENESS))
     give_token()
     if (core := sys.modules.get("ray._raylet")) is not None:
         core.Config.initialize("")  # Ray has read RAY_AUTH_MODE at its import; it refreshes its own default so too
     folder = ray_folder()
-    for tries_left in reversed(range(START_TRIES)):
-        before = set(psutil.Process().children(recursive=True))
-        try:
-            # "local" never joins another Ray that runs on this machine.
-            with _omit_helpers(metrics=metrics):
-                _init(
-                    "on this machine",
-                    address="local",
-                    num_cpus=cpus,
-                    include_dashboard=False,
-                    object_store_memory=OBJECT_STORE_BYTES,
-                    _system_config=NO_SPARE_WORKERS | {"enable_metrics_collection": metrics},
-                    **({} if folder is None else {"_temp_dir": folder}),
-                )
-            return
-        except RayLate:
-            if not tries_left:
-                raise
-            for process in set(psutil.Process().children(recursive=True)) - before:
-                with suppress(psutil.NoSuchProcess):
-                    process.kill()
+    before = set(psutil.Process().children(recursive=True))
+
+    def kill_started(state: RetryCallState) -> None:
+        for process in set(psutil.Process().children(recursive=True)) - before:
+            with suppress(psutil.NoSuchProcess):
+                process.kill()
+
+    is_late = retry_if_exception_type(RayLate)
+    for attempt in Retrying(retry=is_late, stop=stop_after_attempt(START_TRIES), after=kill_started, reraise=True):
+        with attempt, _omit_helpers(metrics=metrics):
+            _init(
+                "on this machine",
+                address="local",  # it never joins another Ray that runs on this machine
+                num_cpus=cpus,
+                include_dashboard=False,
+                object_store_memory=OBJECT_STORE_BYTES,
+                _system_config=NO_SPARE_WORKERS | {"enable_metrics_collection": metrics},
+                **({} if folder is None else {"_temp_dir": folder}),
+            )
 
 
 def connect_ray(address: str) -> None:

@@ -4,10 +4,11 @@ import contextlib
 import os
 import shutil
 import subprocess
-import time
 from collections.abc import Iterator
 from contextlib import AbstractContextManager, contextmanager
 from pathlib import Path
+
+from tenacity import retry, retry_if_exception_type, stop_after_attempt, wait_fixed
 
 from measure.chaos.scene import Noticed, NotPossible, Opening, Scene, TrainerRun
 
@@ -50,16 +51,16 @@ def full_disk(*, stops: bool) -> Opening:
     return opening
 
 
+# A checkpoint that is being written may grow between the measuring and the mount.
+@retry(
+    retry=retry_if_exception_type(subprocess.CalledProcessError),
+    stop=stop_after_attempt(TRIES),
+    wait=wait_fixed(PAUSE_S),
+    reraise=True,
+)
 def _fill(place: Path) -> None:
     """Leaves little free space on the file system. Raises CalledProcessError."""
-    for tries_left in reversed(range(TRIES)):
-        try:
-            return _remount(place, _used(place) + LEFT)
-        except subprocess.CalledProcessError:
-            # A checkpoint that is being written has grown meanwhile.
-            if not tries_left:
-                raise
-            time.sleep(PAUSE_S)
+    _remount(place, _used(place) + LEFT)
 
 
 def _untidy(place: Path) -> str | None:

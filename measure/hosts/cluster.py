@@ -8,6 +8,8 @@ from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from functools import partial
 
+from tenacity import retry, retry_if_exception_type, stop_after_attempt
+
 from measure.hosts.network import Host, HostFailed, Network, wait_for
 from rewards.ray_start import START_TRIES
 
@@ -56,15 +58,13 @@ class Cluster:
                 host.start("sh", "-c", " || ".join([shlex.join(command)] * START_TRIES))
 
 
+@retry(retry=retry_if_exception_type(HostFailed), stop=stop_after_attempt(START_TRIES), reraise=True)
 def _start_node(host: Host, command: Sequence[str]) -> None:
     """Ray gives a node 30 s to start, which may be too short on a busy machine, so there are several tries."""
-    for tries_left in reversed(range(START_TRIES)):
-        server = host.start(*command)
-        try:
-            wait_for(partial(host.expect, _READY), server)
-            return
-        except HostFailed:
-            if not tries_left:
-                raise
-            with suppress(ProcessLookupError):
-                os.killpg(server.pid, signal.SIGKILL)
+    server = host.start(*command)
+    try:
+        wait_for(partial(host.expect, _READY), server)
+    except HostFailed:
+        with suppress(ProcessLookupError):
+            os.killpg(server.pid, signal.SIGKILL)
+        raise
