@@ -4,16 +4,16 @@ Only one run at a time may use the folder, and a file in it is complete or absen
 official scripts read, so that anyone can check a run.
 """
 
-import fcntl
 import json
 import re
 from collections.abc import Iterator, Sequence
-from contextlib import contextmanager
+from contextlib import ExitStack, contextmanager
 from pathlib import Path
 
 from benchmarks.carriers import BenchmarkError, Question
 from benchmarks.metrics.spider.execution import PIECES
 from benchmarks.pairing import BIRD_MARK
+from conf.locks import try_lock
 from conf.output import replace_text
 from rewards.sql.completion import NO_ANSWER
 
@@ -43,18 +43,16 @@ def held(output: str) -> Iterator[Path]:
     Raises BenchmarkError when the folder cannot be created, or another run uses it.
     """
     folder = Path(output)
-    try:
-        folder.mkdir(parents=True, exist_ok=True)
-        lock = (folder / LOCK).open("a")
-    except OSError as error:
-        raise BenchmarkError(f"output={output} cannot be used as a folder: {error.strerror}") from error
-    with lock:
+    with ExitStack() as opened:
         try:
-            fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
-        except BlockingIOError as error:
+            folder.mkdir(parents=True, exist_ok=True)
+            is_ours = opened.enter_context(try_lock(folder / LOCK))
+        except OSError as error:
+            raise BenchmarkError(f"output={output} cannot be used as a folder: {error.strerror}") from error
+        if not is_ours:
             raise BenchmarkError(
                 f"output={output} is in use by another run: wait for its end, or choose another folder"
-            ) from error
+            )
         yield folder
 
 

@@ -2,9 +2,10 @@
 
 Guarantees: no command truncates a file that it also reads. Files are compared by identity, so hard links, symbolic
 links, other spellings of the path and /dev/stdin are recognised. A replaced file or a written folder appears by rename,
-so readers see the old one or the new one.
+so readers see the old one or the new one, also after a power cut.
 """
 
+import errno
 import os
 import secrets
 import shutil
@@ -81,27 +82,27 @@ def _begins(file: Path, marks: tuple[bytes, ...]) -> bool:
 
 
 @contextmanager
-def replace_file(file: Path, *, sync: bool = False, mode_of: Path | None = None) -> Iterator[BinaryIO]:
-    """A new file that is renamed to `file` if the block ends without an error. Other links to the old file keep the
-    old content. Raises OSError, and then leaves no partial file behind.
-
-    `sync` waits for the disk, so that the same holds after a power cut. The file gets the permissions of `mode_of`
-    before it has content, and its owner may write it.
+def replace_path(file: Path) -> Iterator[Path]:
+    """The path of a new file that is renamed to `file` if the block ends without an error. Other links to the old file
+    keep the old content. Raises OSError, and then leaves no partial file behind.
     """
     partial = file.with_name(f".{file.name[:40]}.{secrets.token_hex(8)}.part")
     try:
-        with partial.open("xb") as stream:
-            if mode_of is not None:
-                partial.chmod(stat.S_IMODE(mode_of.stat().st_mode) | stat.S_IWUSR)
-            yield stream
-            if sync:
-                stream.flush()
-                os.fsync(stream.fileno())
-        partial.replace(file)
+        yield partial
+        move_into_place(partial, file)
     finally:
         partial.unlink(missing_ok=True)
-    if sync:
-        sync_path(file.parent)
+
+
+@contextmanager
+def replace_file(file: Path, *, sync: bool = True, mode_of: Path | None = None) -> Iterator[BinaryIO]:
+    """`replace_path` for a stream. The file gets the permissions of `mode_of` before it has content, and its owner may
+    write it.
+    """
+    with replace_path(file) as partial, partial.open("xb") as stream:
+        if mode_of is not None:
+            partial.chmod(stat.S_IMODE(mode_of.stat().st_mode) | stat.S_IWUSR)
+        yield stream
 
 
 def replace_text(file: Path, text: str, *, errors: str = "strict") -> None:
@@ -110,11 +111,31 @@ def replace_text(file: Path, text: str, *, errors: str = "strict") -> None:
         stream.write(text.encode("utf-8", errors))
 
 
+def move_into_place(source: Path, target: Path) -> None:
+    """Renames a finished file or folder when all of it is on the disk, and waits until its new name is there too."""
+    sync_tree(source)
+    os.replace(source, target)
+    sync_path(target.parent)
+
+
+def sync_tree(path: Path) -> None:
+    """Waits until a file, or all that a folder holds, is on the disk."""
+    if path.is_symlink():
+        return
+    if path.is_dir():
+        for entry in path.iterdir():
+            sync_tree(entry)
+    sync_path(path)
+
+
 def sync_path(path: Path) -> None:
     """Waits until a file's content, or a folder's list of files, is on the disk."""
     opened = os.open(path, os.O_RDONLY)
     try:
         os.fsync(opened)
+    except OSError as error:
+        if error.errno != errno.EINVAL:  # some network file systems have nothing to sync for a folder
+            raise
     finally:
         os.close(opened)
 
@@ -132,7 +153,7 @@ def write_folder(folder: Path, *, shared: bool = False) -> Iterator[Path]:
         shutil.rmtree(hidden, ignore_errors=True)
         hidden.mkdir(parents=True)
         yield hidden
-        os.rename(hidden, folder)
+        move_into_place(hidden, folder)
     except OSError:
         if not (shared and folder.is_dir()):
             raise
@@ -147,7 +168,7 @@ def publish(scratch: Path, folder: Path) -> None:
     """
     scratch.chmod(0o755)
     try:
-        os.rename(scratch, folder)
+        move_into_place(scratch, folder)
     except OSError:
         if not folder.is_dir():
             raise

@@ -8,6 +8,7 @@ from contextlib import contextmanager
 from pathlib import Path
 
 from conf.errors import QuorumError
+from conf.output import move_into_place
 
 
 @contextmanager
@@ -18,7 +19,7 @@ def whole(target: Path) -> Iterator[Path]:
     with tempfile.TemporaryDirectory(prefix=".making-", dir=target.parent) as hidden:
         folder = Path(hidden) / target.name
         yield folder
-        folder.rename(target)
+        move_into_place(folder, target)
 
 
 def new_folder(target: Path) -> None:

@@ -10,9 +10,10 @@ from pathlib import Path
 from pydantic import ValidationError
 
 from conf.errors import first_line
+from conf.output import replace_text
 from conf.schema.root import TrainConfig
 from records.checkpoint import MERGED, POLICY
-from records.files import RecordsDamaged, write_atomically
+from records.files import RecordsDamaged
 from records.run_folder import CHECKPOINTS, CONFIG
 from records.run_settings import RunSettings, read_settings
 from rollout.prompt.template_files import write_trained_templates
@@ -41,7 +42,7 @@ def write_carried(folder: Path, carried: Carried) -> None:
     """Writes quorum.json into a model folder, and the chat template of training where the folder's own differs. Every
     setting is written, so no later default changes it. Raises OSError.
     """
-    write_atomically(folder / CARRIED, carried.model_dump_json(indent=1) + "\n")
+    replace_text(folder / CARRIED, carried.model_dump_json(indent=1) + "\n")
     if carried.prompt.chat_template == "fitted":  # any other policy must keep its tokenizer's digest
         write_trained_templates(folder, carried.prompt)
 

@@ -1,7 +1,7 @@
 """The row files of a run folder: complete lines are appended, read back strictly, and cut back atomically.
 
 Guarantees: `append` returns after the whole line was given to the operating system, so a killed driver loses at most
-the line that it was writing. `rewind` and `write_atomically` replace a file by one rename. After a power cut, only rows
+the line that it was writing. `rewind` replaces a file by one rename. After a power cut, only rows
 appended before the last `sync` are certain.
 """
 
@@ -11,8 +11,9 @@ from collections.abc import Callable, Iterator, Mapping
 from pathlib import Path
 from typing import Any, BinaryIO
 
+from conf import output
 from conf.errors import QuorumError
-from conf.output import replace_file, sync_path
+from conf.output import replace_file
 
 Json = dict[str, Any]
 
@@ -25,18 +26,7 @@ class RecordsNotWritten(QuorumError):
     """The disk of the run folder accepts no more rows."""
 
 
-def sync_tree(folder: Path) -> None:
-    """Waits until everything in a folder is on the disk: each file, then its folder, from the innermost out."""
-    for place, _, files in os.walk(folder, topdown=False):
-        for name in files:
-            sync_path(Path(place) / name)
-        sync_path(Path(place))
-
-
-def write_atomically(path: Path, text: str) -> None:
-    """Replaces `path` by rename. A reader sees the old text or the new one, never a part, also after a power cut."""
-    with replace_file(path, sync=True) as file:
-        file.write(text.encode("utf-8"))
+sync_tree, write_atomically = output.sync_tree, output.replace_text
 
 
 def parse_row(path: Path, number: int, line: bytes) -> Json:
@@ -76,7 +66,7 @@ def rewind(path: Path, keep: Callable[[Json], bool]) -> int:
     if not path.is_file():
         return 0
     dropped = 0
-    with replace_file(path, sync=True) as file:
+    with replace_file(path) as file:
         for line, row in _lines(path):
             if keep(row):
                 file.write(line)

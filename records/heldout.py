@@ -13,8 +13,9 @@ from typing import TYPE_CHECKING, Literal
 from pydantic import TypeAdapter, ValidationError
 
 from conf.errors import first_line
+from conf.output import replace_text
 from records.comparable import GREEDY, series_of
-from records.files import RecordsDamaged, RecordsNotWritten, read_rows, write_atomically
+from records.files import RecordsDamaged, RecordsNotWritten, read_rows
 
 if TYPE_CHECKING:
     from records.statistics.intervals import Interval
@@ -122,7 +123,7 @@ def read_answers(run: Path, step: int) -> Evaluated | None:
 def write_evaluations(file: Path, rows: Iterable[Evaluated]) -> None:
     """Replaces such a file. Raises RecordsNotWritten."""
     try:
-        write_atomically(file, "".join(json.dumps(asdict(row)) + "\n" for row in rows))
+        replace_text(file, "".join(json.dumps(asdict(row)) + "\n" for row in rows))
     except OSError as error:
         raise RecordsNotWritten(f"{file} cannot be written: {error.strerror}") from error
 

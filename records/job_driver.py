@@ -49,7 +49,7 @@ def run_attempt(folder: Path, command: Sequence[str]) -> int:
 
 
 def _mark(file: Path) -> None:
-    with replace_file(file, sync=True):
+    with replace_file(file):
         pass
 
 

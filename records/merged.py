@@ -5,7 +5,6 @@ goes with the checkpoint. Any other adapter's is in a cache beside that of the m
 adapter and base. So is that of a checkpoint that cannot be written to.
 """
 
-import fcntl
 import hashlib
 import json
 import logging
@@ -17,6 +16,7 @@ from functools import cache, partial
 from pathlib import Path
 
 from conf.events import report
+from conf.locks import make_lock
 from conf.notice import warn_once
 from conf.output import write_folder
 from conf.schema.learner import PretrainedModel
@@ -25,7 +25,6 @@ from records.adapter_base import find_base, read_base
 from records.carried import SOURCE
 from records.checkpoint import MANIFEST, MERGED, POLICY
 from records.digests import digest_of, files_digest, weights_digest
-from records.files import sync_tree
 from rollout.errors import ModelFolderMissing
 from rollout.models.lora_folder import WEIGHTS, find_weights, read_config
 from rollout.models.text_model import write_text_model
@@ -117,12 +116,10 @@ def extract_once(source: Path, *, weights: bool) -> Path:
 def write_once(folder: Path, write: Callable[[Path], None]) -> Path:
     """Makes `folder` unless it exists, complete or not at all. A second process waits for the first. Raises OSError."""
     if not folder.is_dir():
-        with folder.with_name(f".{folder.name}.lock").open("ab") as lock:
-            fcntl.flock(lock, fcntl.LOCK_EX)
+        with make_lock(folder.with_name(f".{folder.name}.lock")):
             if not folder.is_dir():
                 with write_folder(folder) as hidden:
                     write(hidden)
-                    sync_tree(hidden)
     return folder
 
 

@@ -9,11 +9,12 @@ import os
 from pathlib import Path
 
 from conf.errors import first_line
+from conf.output import replace_text
 from conf.paths import split_checkpoint
 from conf.schema.learner import PretrainedModel
 from records.checkpoint import MANIFEST
 from records.dependents import list_dependents
-from records.files import RecordsDamaged, RecordsNotWritten, write_atomically
+from records.files import RecordsDamaged, RecordsNotWritten
 from records.project_paths import SETTINGS, find_project
 from records.run_folder import CHECKPOINTS
 from records.run_index import RunIndex, has_id
@@ -28,7 +29,7 @@ def write_parent(run: Path, checkpoint: Path) -> None:
     if project is None or not checkpoint.is_relative_to(project[0].resolve()):  # a project names no place of its own
         places.append(str(checkpoint))
     try:
-        write_atomically(run / PARENT, json.dumps({"places": places}) + "\n")
+        replace_text(run / PARENT, json.dumps({"places": places}) + "\n")
     except OSError as error:
         raise RecordsNotWritten(f"{run / PARENT} cannot be written: {error.strerror}") from error
 

@@ -8,8 +8,9 @@ from pathlib import Path
 from pydantic import TypeAdapter, ValidationError
 
 from conf.errors import first_line
+from conf.output import replace_text
 from records.digests import digest_of
-from records.files import RecordsDamaged, RecordsNotWritten, read_rows, write_atomically
+from records.files import RecordsDamaged, RecordsNotWritten, read_rows
 from rewards.carriers import SqlTask
 
 QUESTIONS = "questions.jsonl"
@@ -37,7 +38,7 @@ def write_questions(run: Path, tasks: Iterable[SqlTask]) -> None:
     """Raises RecordsNotWritten."""
     seen = dict.fromkeys(map(SeenQuestion.of, tasks))
     try:
-        write_atomically(run / QUESTIONS, "".join(json.dumps(asdict(one)) + "\n" for one in seen))
+        replace_text(run / QUESTIONS, "".join(json.dumps(asdict(one)) + "\n" for one in seen))
     except OSError as error:
         raise RecordsNotWritten(f"{run / QUESTIONS} cannot be written: {error.strerror}") from error
 

@@ -7,7 +7,6 @@ elsewhere (records/checkpoint.py).
 
 import fcntl
 import json
-import time
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import dataclass
@@ -15,7 +14,7 @@ from functools import lru_cache
 from io import StringIO
 from pathlib import Path
 from types import TracebackType
-from typing import IO, Any, Self
+from typing import Any, Self
 
 from omegaconf import OmegaConf
 from omegaconf.errors import OmegaConfBaseException
@@ -23,10 +22,12 @@ from pydantic import TypeAdapter, ValidationError
 from yaml import YAMLError
 
 from conf.errors import QuorumError, first_line
+from conf.locks import try_lock
 from conf.migration import migrate_settings
+from conf.output import replace_text
 from conf.reading import EARLIER_READING, READING, Reading
 from records.events import EVENTS, EventFile
-from records.files import Json, RecordsDamaged, RowWriter, read_rows, rewind, write_atomically
+from records.files import Json, RecordsDamaged, RowWriter, read_rows, rewind
 from records.heldout import METRICS, SFT_HELDOUT
 from records.identity import FILE as IDENTITY
 from records.identity import Identity
@@ -154,7 +155,7 @@ class RunFolder:
     def write_config(self, resolved_yaml: str) -> None:
         """Writes the complete configuration, with a project's files by their place in it. Raises RunFolderError."""
         with _writing(self.path):
-            write_atomically(self.path / CONFIG, make_yaml_relative(resolved_yaml, self.path))
+            replace_text(self.path / CONFIG, make_yaml_relative(resolved_yaml, self.path))
 
     def write_identity(self, identity: Identity) -> None:
         """Writes the run's identity. A later process must have the same one to continue the run. Raises
@@ -167,7 +168,7 @@ class RunFolder:
         """Writes what was left out of the data before training, one row for each item. Raises RunFolderError."""
         rows = (json.dumps({"id": e.id, "reason": e.reason, "detail": e.detail}) + "\n" for e in entries)
         with _writing(self.path):
-            write_atomically(self.path / DROPPED, "".join(rows))
+            replace_text(self.path / DROPPED, "".join(rows))
 
     def dropped(self) -> list[Dropped]:
         """What `write_dropped` has written, if anything. Raises RecordsDamaged."""
@@ -176,7 +177,7 @@ class RunFolder:
     def write_cut(self, entries: Sequence[CutPrompt]) -> None:
         """Writes which prompts lack columns of their schema, one row for each prompt. Raises RunFolderError."""
         with _writing(self.path):
-            write_atomically(self.path / CUT, cut_lines(entries))
+            replace_text(self.path / CUT, cut_lines(entries))
 
     def write(self, row: Row) -> None:
         """Appends one row to metrics.jsonl. With `close` this makes the folder a metrics sink."""
@@ -243,7 +244,7 @@ class RunFolder:
     def finish(self, summary: RunSummary) -> Path:
         """Writes summary.json atomically and returns its path."""
         path = self.path / SUMMARY
-        write_atomically(path, json.dumps(summary.as_json(), indent=2, allow_nan=False) + "\n")
+        replace_text(path, json.dumps(summary.as_json(), indent=2, allow_nan=False) + "\n")
         return path
 
     def close(self) -> None:
@@ -279,32 +280,25 @@ def _steps(path: Path) -> Iterator[int]:
         yield step
 
 
-def _lock(path: Path) -> IO[bytes]:
-    file = (path / LOCK).open("ab")
-    deadline = time.monotonic() + LOCK_WAIT_S
-    while not _try_lock(file, fcntl.LOCK_EX):
-        if time.monotonic() > deadline:
-            file.close()
-            raise RunFolderError(f"the run folder {path} is in use by another training process")
-        time.sleep(0.02)
-    return file
-
-
-def _try_lock(file: IO[bytes], mode: int) -> bool:
-    try:
-        fcntl.flock(file, mode | fcntl.LOCK_NB)
-    except BlockingIOError:
-        return False
-    return True
+def _lock(path: Path) -> ExitStack:
+    held = ExitStack()
+    if not held.enter_context(try_lock(path / LOCK, wait_s=LOCK_WAIT_S)):
+        held.close()
+        raise RunFolderError(f"the run folder {path} is in use by another training process")
+    return held
 
 
 def is_open(path: Path) -> bool:
     """Whether a training process is writing to the folder now."""
     try:
         with (path / LOCK).open("rb") as file:
-            return not _try_lock(file, fcntl.LOCK_SH)
+            # Not filelock: readers share this lock, and may have no right to write the folder.
+            fcntl.flock(file, fcntl.LOCK_SH | fcntl.LOCK_NB)
+    except BlockingIOError:
+        return True
     except FileNotFoundError:
-        return False
+        pass
+    return False
 
 
 def read_summary(path: Path) -> dict[str, Any] | None:

@@ -18,7 +18,7 @@ from typing import TYPE_CHECKING, Any, Literal
 
 from conf.errors import QuorumError
 from conf.migration import migrate_settings
-from records.files import write_atomically
+from conf.output import replace_text
 from records.project_paths import follow_copy, make_absolute, make_relative
 
 if TYPE_CHECKING:
@@ -80,7 +80,7 @@ def run_id(folder: Path) -> str:
     """The id of a run. It is kept in the run's folder and created on first use."""
     file = folder / RUN_ID
     if not file.is_file():
-        write_atomically(file, secrets.token_hex(6))
+        replace_text(file, secrets.token_hex(6))
     return file.read_text(encoding="utf-8").strip()
 
 

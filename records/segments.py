@@ -13,9 +13,10 @@ from typing import Any
 from pydantic import TypeAdapter, ValidationError
 
 from conf.errors import first_line
+from conf.output import replace_text
 from conf.schema.root import TrainConfig
 from records.comparable import SAMPLED_SERIES, SERIES
-from records.files import RecordsDamaged, RecordsNotWritten, read_rows, write_atomically
+from records.files import RecordsDamaged, RecordsNotWritten, read_rows
 
 SEGMENTS = "segments.jsonl"
 
@@ -69,7 +70,7 @@ def write_segments(run: Path, segments: Iterable[Segment]) -> None:
     text = "".join(json.dumps(asdict(segment)) + "\n" for segment in segments)
     try:
         if text:
-            write_atomically(run / SEGMENTS, text)
+            replace_text(run / SEGMENTS, text)
         else:
             (run / SEGMENTS).unlink(missing_ok=True)
     except OSError as error:

@@ -4,7 +4,6 @@ Run folders, projects and machines may share a cache, so no run index knows all 
 it makes or reads it. The marks lie beside the stages, whose files are copied into checkpoints and buckets.
 """
 
-import fcntl
 import logging
 import os
 import re
@@ -16,8 +15,9 @@ from pathlib import Path
 from pydantic import BaseModel
 
 from conf.buckets import key_of
+from conf.locks import make_lock
+from conf.output import replace_text
 from records.digests import digest_of
-from records.files import write_atomically
 from records.project_paths import make_absolute, make_relative
 
 logger = logging.getLogger(__name__)
@@ -77,7 +77,7 @@ def mark_stage(stage: Path, run: Path) -> None:
             _share(marks, cache)
             if not list_folders(cache, stage_hash):
                 (marks / _COMPLETE).touch()
-            write_atomically(marks / f"{digest_of(mark.model_dump())}.json", mark.model_dump_json())
+            replace_text(marks / f"{digest_of(mark.model_dump())}.json", mark.model_dump_json())
     except OSError as error:  # a cache that can only be read is enough for a run
         logger.warning(f"`quorum runs gc --stages` may not know that this run needs {stage}: {error}")
 
@@ -103,11 +103,10 @@ def has_all_marks(cache: Path, stage_hash: str) -> bool:
 @contextmanager
 def locking_marks(cache: Path) -> Iterator[None]:
     """No run marks a stage of this cache while the block runs. Raises OSError."""
-    (cache / MARKS).mkdir(parents=True, exist_ok=True)
-    with (cache / MARKS / ".lock").open("ab") as lock:
+    lock = cache / MARKS / ".lock"
+    with make_lock(lock):
         _share(cache / MARKS, cache)
-        _share(Path(lock.name), cache)
-        fcntl.flock(lock, fcntl.LOCK_EX)
+        _share(lock, cache)
         yield
 
 

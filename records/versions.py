@@ -7,7 +7,6 @@ has finished, so a trial under a name on the command line changes no answer.
 Reading writes nothing. The file is replaced by rename and names runs from the project, which can be copied and moved.
 """
 
-import fcntl
 import json
 import os
 import re
@@ -21,8 +20,10 @@ from pathlib import Path
 from pydantic import TypeAdapter, ValidationError
 
 from conf.errors import ConfigError, QuorumError, first_line
+from conf.locks import make_lock
+from conf.output import replace_text
 from records.checkpoint import MANIFEST, step_of
-from records.files import RecordsDamaged, write_atomically
+from records.files import RecordsDamaged
 from records.index.collect import best_checkpoint, checkpoints
 from records.project_paths import SETTINGS, find_project
 from records.project_settings import locate_path, read_section
@@ -216,15 +217,14 @@ def _write(project: Path, record: _Record) -> None:
         asdict(one) | {"run": str(one.run.relative_to(home) if one.run.is_relative_to(home) else one.run)}
         for one in record.versions
     ]
-    write_atomically(project / VERSIONS, json.dumps(asdict(record) | {"versions": versions}, indent=1) + "\n")
+    replace_text(project / VERSIONS, json.dumps(asdict(record) | {"versions": versions}, indent=1) + "\n")
 
 
 @contextmanager
 def _locked(project: Path) -> Iterator[None]:
     find_runs(project)  # no lock file in a folder that is no project
     try:
-        with (project / ".versions.lock").open("ab") as lock:
-            fcntl.flock(lock, fcntl.LOCK_EX)
+        with make_lock(project / ".versions.lock"):
             yield
     except OSError as error:
         raise QuorumError(f"{project / VERSIONS} cannot be written: {error.strerror}") from error

@@ -9,7 +9,8 @@ from pydantic import TypeAdapter, ValidationError
 
 from conf.errors import first_line
 from conf.migration import migrate_weighed
-from records.files import RecordsDamaged, RecordsNotWritten, read_rows, write_atomically
+from conf.output import replace_text
+from records.files import RecordsDamaged, RecordsNotWritten, read_rows
 from records.statistics.reliability import Rated
 from selection.confidence.weighed import Weighed
 
@@ -47,6 +48,6 @@ def add_weighed(run: Path, weighed: Weighed) -> None:
     """Keeps an evaluation in place of those from its step on. Raises RecordsDamaged, RecordsNotWritten."""
     rows = [*(one for step, one in read_weighed(run).items() if step < weighed.step), weighed]
     try:
-        write_atomically(run / WEIGHED, "".join(f"{TypeAdapter(Weighed).dump_json(one).decode()}\n" for one in rows))
+        replace_text(run / WEIGHED, "".join(f"{TypeAdapter(Weighed).dump_json(one).decode()}\n" for one in rows))
     except OSError as error:
         raise RecordsNotWritten(f"{run / WEIGHED} cannot be written: {error.strerror}") from error

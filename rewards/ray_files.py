@@ -17,6 +17,7 @@ from pathlib import Path
 from typing import IO, Any, TypeVar
 
 from conf.errors import QuorumError, first_line
+from conf.locks import make_lock, try_lock
 from rewards.ray_cards import show_cards
 from rewards.same_code import VARIABLE
 
@@ -89,13 +90,12 @@ def fetch_folder(folder: str) -> str:
         if not files or files == listing_of(Path(folder)):
             return folder
         place = own_folder() / f"copy-{hashlib.sha256(repr((folder, sorted(files.items()))).encode()).hexdigest()[:16]}"
-        with (place.parent / ".lock").open("ab") as turn:
-            fcntl.flock(turn, fcntl.LOCK_EX)
+        with make_lock(place.parent / ".lock"):
             if not (place / _USED).is_file():
                 _remove_unused(place.parent)
                 _download(folder, files, place / "files")
             _held.append((place / _USED).open("ab"))
-            fcntl.flock(_held[-1], fcntl.LOCK_SH)
+            fcntl.flock(_held[-1], fcntl.LOCK_SH)  # a lease that readers share, which filelock does not offer
         return str(place / "files")
 
 
@@ -161,10 +161,10 @@ def _download(folder: str, files: Listing, target: Path) -> None:
 
 def _remove_unused(copies: Path) -> None:
     for copy in copies.glob("copy-*"):
-        with (copy / _USED).open("ab") as lock, suppress(BlockingIOError):
-            fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
-            (copy / _USED).unlink()  # first, so that a half-removed copy never looks whole
-            shutil.rmtree(copy)
+        with try_lock(copy / _USED) as is_unused:
+            if is_unused:
+                (copy / _USED).unlink()  # first, so that a half-removed copy never looks whole
+                shutil.rmtree(copy)
 
 
 def _has_driver() -> bool:

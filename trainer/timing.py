@@ -13,8 +13,8 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any, Literal, Protocol, get_args
 
+from conf.output import replace_text
 from conf.schema.stages import ProfileConfig
-from records.files import write_atomically
 
 Stage = Literal["check", "sft", "render", "start", "generate", "score", "train", "sync", "evaluate", "checkpoint"]
 FOLDER = "profile"
@@ -104,7 +104,7 @@ class StepProfiler:
             return
         self._clock.timeline = None
         self._folder.mkdir(exist_ok=True)
-        write_atomically(self._folder / TIMELINE, json.dumps(self._timeline.as_chrome()))
+        replace_text(self._folder / TIMELINE, json.dumps(self._timeline.as_chrome()))
         self._timeline = None
         await self._learner.stop_trace(self._folder)
 

@@ -3,7 +3,6 @@
 An archive is unpacked in a hidden folder, and its files are then moved into place. No existing file is replaced.
 """
 
-import fcntl
 import os
 import shutil
 from collections.abc import Iterator, Sequence
@@ -12,6 +11,7 @@ from hashlib import sha256
 from pathlib import Path
 
 from conf.errors import QuorumError
+from conf.locks import try_lock
 from conf.passwords import without_passwords
 from conf.terminal import say, visible
 from curation.download.archives import ArchiveUnfit, check_room, move_missing, unpack_archive
@@ -62,11 +62,9 @@ def _list_downloads(data: DataSet, root: Path) -> list[str]:
 def _lock_folder(root: Path) -> Iterator[None]:
     """Two commands would append to the same partial file."""
     root.mkdir(parents=True, exist_ok=True)
-    with (root / ".download.lock").open("w") as lock:
-        try:
-            fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
-        except BlockingIOError as error:
-            raise QuorumError(f"another `quorum data download` is writing to {root}: wait for it") from error
+    with try_lock(root / ".download.lock") as is_ours:
+        if not is_ours:
+            raise QuorumError(f"another `quorum data download` is writing to {root}: wait for it")
         yield
 
 

@@ -5,7 +5,6 @@ digest of what decides that evaluation, so a later command finds it whatever its
 who trains a run and who evaluates a start; they end with their process.
 """
 
-import fcntl
 import hashlib
 import json
 import re
@@ -14,6 +13,7 @@ from contextlib import contextmanager
 from dataclasses import replace
 from pathlib import Path
 
+from conf.locks import try_lock
 from conf.options import flat
 from conf.output import replace_text
 from conf.paths import absolute
@@ -72,14 +72,14 @@ def claim_run(plan: VariantRun) -> Iterator[VariantRun | None]:
     unless another run has done so, or is about to.
     """
     output = plan.folder.parent
-    with _try_lock(output / f".{plan.name}.lock") as is_ours:
+    with try_lock(output / f".{plan.name}.lock") as is_ours:
         if not is_ours:
             yield None
         elif (start := find_start(plan)) is not None:
             # A run without a checkpoint begins again, and forgets its own evaluation.
             yield _with_before(plan, start == plan.folder)
         else:
-            with _try_lock(output / f".{digest_start(plan)}.lock") as evaluates:
+            with try_lock(output / f".{digest_start(plan)}.lock") as evaluates:
                 yield _with_before(plan, evaluates)
 
 
@@ -89,15 +89,3 @@ def _with_before(plan: VariantRun, before: bool) -> VariantRun:
 
 def _has_evaluated_start(folder: Path) -> bool:
     return any(row["step"] == 0 and row.get("eval/greedy_ex") is not None for row in read_rows(folder / METRICS))
-
-
-@contextmanager
-def _try_lock(file: Path) -> Iterator[bool]:
-    with file.open("ab") as opened:
-        try:
-            fcntl.flock(opened, fcntl.LOCK_EX | fcntl.LOCK_NB)
-        except BlockingIOError:
-            taken = False
-        else:
-            taken = True
-        yield taken

@@ -75,7 +75,7 @@ class AnswerOutput:
         """Writes all answers in UTF-8, in any locale. Raises QuorumError."""
         pieces = format_answers(self.answers)
         if self._file is not None:
-            with self._reporting_disk(), replace_file(self._file, sync=True) as stream:
+            with self._reporting_disk(), replace_file(self._file) as stream:
                 stream.writelines(piece.encode() for piece in pieces)
             return
         if sys.stdout.isatty():

@@ -6,7 +6,6 @@ question is added that has nearly the words or the query of a held-out one, or t
 training. Chats on one file take turns. Not found: a held-out question in other words and with another query.
 """
 
-import fcntl
 import json
 import os
 import tempfile
@@ -17,6 +16,8 @@ from datetime import UTC, datetime
 from hashlib import sha256
 from pathlib import Path
 from typing import Any
+
+from filelock import lock_descriptor
 
 from conf.errors import QuorumError
 from conf.output import replace_file
@@ -278,10 +279,10 @@ class TrainingFile:
             return TaskSet(sft=(), train=(), heldout=())
 
     def _replace(self, content: bytes) -> None:
-        """Unlike `write_atomically`, this keeps a link and who may read the user's file."""
+        """Unlike `replace_text`, this keeps a link and who may read the user's file."""
         file = self.target.resolve()
         original = next(filter(os.path.exists, (file, self.source)), None)
-        with replace_file(file, sync=True, mode_of=original) as stream:
+        with replace_file(file, mode_of=original) as stream:
             stream.write(content)
 
 
@@ -294,7 +295,7 @@ def find_copy(file: Path) -> Path:
 def _locked(folder: Path) -> Iterator[None]:
     opened = os.open(folder, os.O_RDONLY)
     try:
-        fcntl.flock(opened, fcntl.LOCK_EX)
+        lock_descriptor(opened)  # of the folder itself, so that no lock file appears among the user's
         yield
     finally:
         os.close(opened)

@@ -16,13 +16,13 @@ from pathlib import Path
 from pydantic import BaseModel, TypeAdapter, ValidationError
 
 from conf.errors import QuorumError
+from conf.output import replace_text
 from conf.processes import module_command
 from conf.terminal import tell_errors
 from operate.ask.asker import QUESTIONS_AT_ONCE, Asker, Question, open_sampler
 from operate.ask.model import model_of_run
 from operate.ask.verified import VerifiedQuestions
 from operate.improve.lines import name_question
-from records.files import write_atomically
 from records.trained_run import trained_run
 from rewards.carriers import SqlTask
 from selection.answer import VotedAnswer
@@ -66,7 +66,7 @@ def ask_model(
         questions = [(task.question, Path(task.databases[0]), task.evidence) for task in waiting]
         request = _Request(run=run, step=step, questions=questions, needed=len(needed), extra_s=extra_s)
         kept |= zip(map(name_question, waiting), _ask_in_process(request), strict=False)
-        write_atomically(file, _KEPT.dump_json(kept).decode())
+        replace_text(file, _KEPT.dump_json(kept).decode())
     return {task.id: kept[name] for task in (*tasks, *extra) if (name := name_question(task)) in kept}
 
 

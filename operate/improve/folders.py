@@ -1,6 +1,5 @@
 """The runs of a project's rounds: one at a time, and without the files that no version needs."""
 
-import fcntl
 import json
 import shutil
 from collections.abc import Iterator
@@ -9,9 +8,11 @@ from dataclasses import asdict, replace
 from pathlib import Path
 
 from conf.errors import QuorumError
+from conf.locks import try_lock
+from conf.output import replace_text
 from operate.improve.settings import QUESTIONS_FOLDER, SFT_FOLDER
 from records.checkpoint import MANIFEST, check_whole
-from records.files import read_rows, write_atomically
+from records.files import read_rows
 from records.run_folder import CHECKPOINTS
 from records.versions import ROUND, find_runs, list_versions
 from trainer.search.stage import FILE as FOUND
@@ -23,11 +24,9 @@ ACCEPTED = ".accepted"
 @contextmanager
 def lock_rounds(project: Path) -> Iterator[None]:
     """Raises QuorumError while another round runs. The lock ends with its process."""
-    with (project / ".improve.lock").open("ab") as lock:
-        try:
-            fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
-        except BlockingIOError as error:
-            raise QuorumError(f"another `quorum improve` is running in {project}: wait for its end") from error
+    with try_lock(project / ".improve.lock") as is_ours:
+        if not is_ours:
+            raise QuorumError(f"another `quorum improve` is running in {project}: wait for its end")
         yield
 
 
@@ -70,6 +69,6 @@ def keep_policy(checkpoint: Path) -> None:
     manifest = check_whole(checkpoint)
     files = {name: size for name, size in manifest.files.items() if not name.startswith("learner/")}
     if files != manifest.files:
-        write_atomically(checkpoint / MANIFEST, json.dumps(asdict(replace(manifest, files=files)), indent=1))
+        replace_text(checkpoint / MANIFEST, json.dumps(asdict(replace(manifest, files=files)), indent=1))
         shutil.rmtree(checkpoint / "learner")
     (checkpoint / ACCEPTED).touch()

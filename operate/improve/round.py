@@ -15,6 +15,7 @@ from statistics import fmean
 
 from conf.errors import DataError, QuorumError
 from conf.events import showing_file_notes
+from conf.output import replace_text
 from conf.schema.root import TrainConfig
 from conf.terminal import say, visible
 from operate.improve.answers import Reply, ask_model
@@ -24,7 +25,6 @@ from operate.improve.plan import Plan, plan_round
 from operate.improve.settings import configure_round, read_settings
 from operate.improve.verdict import Comparison, count_right, object_to_lines, object_to_model
 from records.checkpoint import step_of
-from records.files import write_atomically
 from records.trained_run import choose_checkpoint
 from records.versions import add_version, current_version, list_versions
 from rewards.carriers import SqlTask
@@ -112,7 +112,7 @@ class _Round:
         found = self._compare(plan, asked, before, checkpoint)
         objection = object_to_model(found, trust=self._trust)
         record = {"from_version": current.number, "objection": objection, **asdict(found)}
-        write_atomically(self._run / COMPARISON, json.dumps(record, indent=1, ensure_ascii=False) + "\n")
+        replace_text(self._run / COMPARISON, json.dumps(record, indent=1, ensure_ascii=False) + "\n")
         lines = self._describe(found)
         if objection:
             of_lines = object_to_model(found, trust=True) is None

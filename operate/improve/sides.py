@@ -13,10 +13,11 @@ from typing import Literal
 from pydantic import TypeAdapter, ValidationError
 
 from conf.errors import first_line
+from conf.output import replace_text
 from conf.own_data import HELDOUT_SHARE
 from operate.improve.lines import Line
 from records.digests import split_digest
-from records.files import RecordsDamaged, write_atomically
+from records.files import RecordsDamaged
 from records.identity import FILE as IDENTITY
 from records.identity import Identity, name_contents, name_ids
 from records.questions import SeenQuestion, read_questions
@@ -64,7 +65,7 @@ def settle_sides(project: Path, lines: Sequence[Line], seen: Iterable[SeenQuesti
         elif not line.task.databases:  # nothing could score an answer to it
             sides.setdefault(normalised(line.task.question), "train")
     sides |= divide_new([normalised(one.task.question) for one in lines], sides)
-    write_atomically(project / SIDES, json.dumps(sides, indent=0, ensure_ascii=False) + "\n")
+    replace_text(project / SIDES, json.dumps(sides, indent=0, ensure_ascii=False) + "\n")
     return sides
 
 

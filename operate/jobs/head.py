@@ -21,11 +21,11 @@ import psutil
 from pydantic import TypeAdapter, ValidationError
 
 from conf.errors import QuorumError, first_line
+from conf.output import replace_text
 from conf.processes import module_command, new_short_folder
 from conf.web.address import reserve_port
 from conf.web.cluster_token import token_file
 from operate.jobs.client import JobsClient
-from records.files import write_atomically
 from rewards import ray_quiet
 from rewards.ray_start import home_holds_token
 
@@ -106,7 +106,7 @@ def start_head(cpus: int, file: Path = HEAD_FILE) -> Head:
         folder=folder,
     )
     file.parent.mkdir(parents=True, exist_ok=True)
-    write_atomically(file, json.dumps(asdict(head)))
+    replace_text(file, json.dumps(asdict(head)))
     deadline = time.monotonic() + START_S
     client = JobsClient(head.address)
     while not client.answers():

@@ -11,11 +11,11 @@ from pathlib import Path, PurePosixPath
 from pydantic import TypeAdapter, ValidationError
 
 from conf.errors import QuorumError
+from conf.output import replace_text
 from conf.terminal import say
 from records.bucket.source import Source, Stamp
 from records.bucket.store import Bucket, BucketFailed, stays_inside
 from records.checkpoint import MANIFEST, STATE, Manifest, read_as
-from records.files import write_atomically
 from records.heldout import METRICS
 from records.run_folder import CHECKPOINTS
 from records.run_index import RUN_ID, RunRow
@@ -112,7 +112,7 @@ def download_manifests(source: Source, folder: Path, *, only: str = "") -> list[
             place.mkdir(parents=True)
             (place / STATE).write_bytes(state)
         files = {file: size for file, size in manifest.files.items() if file == STATE or file.startswith(only)}
-        write_atomically(place / MANIFEST, json.dumps(asdict(replace(manifest, files=files)), indent=1))
+        replace_text(place / MANIFEST, json.dumps(asdict(replace(manifest, files=files)), indent=1))
         found.append(place)
     for other in set((folder / CHECKPOINTS).glob("step-*")) - set(found):
         shutil.rmtree(other)

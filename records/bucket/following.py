@@ -3,7 +3,6 @@
 The copy is locked while the run's job lives, as a training's own folder is. So it reads like that folder.
 """
 
-import fcntl
 import json
 import threading
 from collections.abc import Iterator
@@ -11,6 +10,8 @@ from contextlib import contextmanager, suppress
 from dataclasses import asdict
 from pathlib import Path
 from typing import BinaryIO
+
+from filelock import lock_descriptor, unlock_descriptor
 
 from conf.errors import QuorumError
 from conf.output import replace_text
@@ -81,5 +82,8 @@ def _update_copy(run: RemoteRun, activity: Activity, lock: BinaryIO) -> None:
             (run.copy / METRICS).touch()
         replace_text(run.copy / ACTIVITY, json.dumps(asdict(activity)))
     # Another reader may hold the lock, and this one may have closed it.
-    with suppress(BlockingIOError, ValueError):
-        fcntl.flock(lock, fcntl.LOCK_UN if activity.has_ended else fcntl.LOCK_EX | fcntl.LOCK_NB)
+    with suppress(ValueError):
+        if activity.has_ended:
+            unlock_descriptor(lock.fileno())
+        else:
+            lock_descriptor(lock.fileno(), blocking=False)

@@ -4,7 +4,6 @@ A copy has the run's records, and of its checkpoints only the policies that were
 QuorumError.
 """
 
-import fcntl
 import json
 import shutil
 from collections.abc import Iterator
@@ -13,13 +12,14 @@ from dataclasses import asdict, replace
 from pathlib import Path
 
 from conf.errors import QuorumError
+from conf.locks import make_lock
+from conf.output import replace_text
 from records.adapter_base import read_base
 from records.bucket.bucket_run import BucketRun
 from records.bucket.download import ROW, download_changed, download_manifests, download_records, is_copy
 from records.bucket.source import RemoteRun
 from records.bucket.store import Bucket, stays_inside
 from records.checkpoint import MANIFEST, MERGED, POLICY, Manifest, read_as
-from records.files import write_atomically
 from records.run_folder import CHECKPOINTS, CONFIG, REPORT, SAMPLES
 from records.run_index import RunIndex
 
@@ -46,12 +46,9 @@ def copy_records(run: RemoteRun, *, samples: bool) -> None:
     def is_read(name: str) -> bool:
         return "/" not in name and name.endswith(_READ) and (samples or name != SAMPLES)
 
-    with writing(run.copy):
-        run.copy.mkdir(parents=True, exist_ok=True)
-        with (run.copy / ".copying").open("ab") as lock:
-            fcntl.flock(lock, fcntl.LOCK_EX)  # a watcher and another command share the copy
-            download_records(run, run.copy, only=is_read, extend=True)
-            download_manifests(run, run.copy, only=f"{POLICY}/")
+    with writing(run.copy), make_lock(run.copy / ".copying"):  # a watcher and another command share the copy
+        download_records(run, run.copy, only=is_read, extend=True)
+        download_manifests(run, run.copy, only=f"{POLICY}/")
 
 
 def copy_results(run: RemoteRun, *names: str) -> Path:
@@ -90,7 +87,7 @@ def copy_provenance(run: RemoteRun) -> None:
     with writing(run.copy):
         run.download_origin()
         if (row := run.read_row()) is not None:
-            write_atomically(run.copy / ROW, json.dumps(asdict(row)))
+            replace_text(run.copy / ROW, json.dumps(asdict(row)))
 
 
 def _download_policy(run: RemoteRun, checkpoint: Path) -> None:

@@ -4,7 +4,6 @@ Guarantees: a file appears by rename, when all of it is on the disk. After a cut
 it was, also in a later command. If the file has changed on the head meanwhile, the download begins again.
 """
 
-import fcntl
 import hashlib
 import os
 import re
@@ -17,6 +16,8 @@ from urllib.parse import quote, urlsplit
 
 import httpx
 
+from conf.locks import make_lock
+from conf.output import move_into_place
 from conf.processes import cache_folder
 from conf.web.run_address import RunAddress
 from conf.web.service_connection import PATIENCE_S, PAUSE_S, ServiceConnection, ServiceRefused, ServiceUnavailable
@@ -70,9 +71,7 @@ class ServiceFiles:
             part = note.with_suffix(".part")
             with part.open("ab") as target:
                 file_id = self._complete(name, target, note)
-                target.flush()
-                os.fsync(target.fileno())
-            part.replace(file)
+            move_into_place(part, file)
             note.write_text(f"\n{file_id}", encoding="utf-8")
 
     def extend(self, name: str, file: Path) -> bool:
@@ -131,9 +130,7 @@ class ServiceFiles:
         FILE_ID of a finished one.
         """
         note = self.cache / "downloads" / hashlib.sha256(os.fsencode(file)).hexdigest()[:32]
-        note.parent.mkdir(parents=True, exist_ok=True)
-        with note.open("ab") as lock:
-            fcntl.flock(lock, fcntl.LOCK_EX)
+        with make_lock(note):
             yield note
 
     def _forget_old_parts(self) -> None:

@@ -12,7 +12,8 @@ from dataclasses import replace
 from pathlib import Path
 
 from conf.buckets import key_of
-from records.files import RecordsNotWritten, write_atomically
+from conf.output import replace_text
+from records.files import RecordsNotWritten
 from records.project_paths import find_project, make_absolute, make_relative
 from records.run_folder import CONFIG
 from records.run_index import RUN_ID, WANDB_ID, RunIndex, has_id, run_id
@@ -26,7 +27,7 @@ HOME = ".run_home"
 
 def write_home(run: Path) -> None:
     """Records that the run's ids belong to this folder. Raises OSError."""
-    write_atomically(run / HOME, json.dumps([make_relative(str(run.resolve()), run), run.stat().st_ino]))
+    replace_text(run / HOME, json.dumps([make_relative(str(run.resolve()), run), run.stat().st_ino]))
 
 
 def separate_copy(run: Path, index: RunIndex) -> None:

@@ -16,10 +16,11 @@ from typing import Any
 from pydantic import TypeAdapter
 
 from conf.options import FOLDER
+from conf.output import replace_text
 from conf.schema.root import TrainConfig
 from records.checkpoint import MANIFEST, MERGED, POLICY
 from records.digests import split_digest
-from records.files import RecordsDamaged, read_rows, write_atomically
+from records.files import RecordsDamaged, read_rows
 from records.heldout import METRICS
 from records.index.copies import write_home
 from records.run_folder import CHECKPOINTS, CONFIG, SFT_METRICS, SUMMARY, is_open, read_config, read_summary
@@ -228,7 +229,7 @@ def _write_summary(folder: Path, status: Status, cause: str | None) -> RunSummar
         versions={},
         sft_rows=list(read_rows(folder / SFT_METRICS)) if status == "finished" else (),
     )
-    write_atomically(folder / SUMMARY, json.dumps(summary.as_json(), indent=2, allow_nan=False) + "\n")
+    replace_text(folder / SUMMARY, json.dumps(summary.as_json(), indent=2, allow_nan=False) + "\n")
     return summary
 
 

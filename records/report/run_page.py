@@ -6,10 +6,11 @@ from statistics import fmean
 from typing import Any
 
 from conf.options import flat
+from conf.output import replace_text
 from records.checkpoint import step_of
 from records.damage import KINDS as DAMAGE
 from records.events import EVENTS
-from records.files import Json, read_rows, write_atomically
+from records.files import Json, read_rows
 from records.heldout import HELDOUT, METRICS, SFT_HELDOUT, Method, name_method, read_evaluations
 from records.index.collect import best_checkpoint
 from records.notices import KINDS, describe_later_gain
@@ -293,7 +294,7 @@ def render_report(run: RunView) -> str:
 def write_report(run_dir: Path) -> Path:
     """Writes report.html into a run folder and returns its path. Raises RunFolderError, RecordsDamaged."""
     path = run_dir / REPORT
-    write_atomically(path, render_report(view(run_dir)))
+    replace_text(path, render_report(view(run_dir)))
     return path
 
 
@@ -309,7 +310,7 @@ def write_curve(run_dir: Path) -> Path | None:
         return None
     title = f"{run_dir.resolve().name}: {rows[-1]['step']} steps of {_read_method(run_dir)}"
     facts = _join_facts(_facts(_config(run_dir)[0], sft_alone=False))
-    write_atomically(path, picture(charts, title=title, note=facts, columns=len(charts)))
+    replace_text(path, picture(charts, title=title, note=facts, columns=len(charts)))
     return path
 
 
@@ -332,4 +333,4 @@ def write_picture(run_dir: Path, file: Path) -> None:
     both = run.sft_rows and not run.in_sft
     method = _read_method(run_dir)
     steps = f"{run.sft_rows[-1]['step']} steps of SFT, then {run.step} of {method}" if both else f"{run.step} steps"
-    write_atomically(file, picture(charts, title=f"{run.name}: {steps}", note=facts, columns=len(charts)))
+    replace_text(file, picture(charts, title=f"{run.name}: {steps}", note=facts, columns=len(charts)))

@@ -14,8 +14,9 @@ from types import TracebackType
 from typing import TYPE_CHECKING, Any, Literal, Self
 
 from conf.errors import QuorumError
+from conf.output import replace_text
 from conf.schema.stages import WandbConfig
-from records.files import Json, read_rows, write_atomically
+from records.files import Json, read_rows
 from records.heldout import SFT_HELDOUT, read_answers, read_evaluations
 from records.metrics import Row
 from records.run_folder import SFT_METRICS, sample_row
@@ -169,5 +170,5 @@ def _run_id(folder: Path) -> str:
     """The wandb id of the run. It is created on first use and kept in the run folder."""
     file = folder / WANDB_ID
     if not file.is_file():
-        write_atomically(file, secrets.token_hex(8))
+        replace_text(file, secrets.token_hex(8))
     return file.read_text(encoding="utf-8").strip()

@@ -4,12 +4,12 @@ import filecmp
 import math
 import os
 import shutil
-import tempfile
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Any
 
+from conf.output import replace_path
 from rewards.carriers import Answer, RewardResult, SqlTask
 from rewards.record_layouts import read_prompt_column
 from rewards.sql.files import located
@@ -210,6 +210,6 @@ def _prepare_database(task: SqlTask) -> str:
     # A function may run a completion's DROP TABLE, which must not reach the file that all runs score on.
     copy = Path(loaded).with_suffix(".copy.sqlite")
     if not (copy.is_file() and filecmp.cmp(loaded, copy)):
-        with tempfile.TemporaryDirectory(prefix=".copying-", dir=copy.parent) as scratch:
-            os.replace(shutil.copy2(loaded, scratch), copy)
+        with replace_path(copy) as partial:
+            shutil.copy2(loaded, partial)
     return str(copy)

@@ -8,6 +8,7 @@ import os
 import tempfile
 from pathlib import Path
 
+from conf.output import move_into_place
 from rewards.sql.files import digest, is_single_table, is_table_set, located, make_own_folder, survey_tables
 from rewards.sql.schema import DatabaseUnreadable
 from rewards.tables.file_names import read_names
@@ -74,5 +75,5 @@ def _unpack(archive: str | Path) -> tuple[Path, list[str]]:
         Path(scratch, index.name).write_text(json.dumps([tables, files]))
         for name in (*files, index.name):
             (folder / name).parent.mkdir(parents=True, exist_ok=True)
-            os.replace(Path(scratch, name), folder / name)
+            move_into_place(Path(scratch, name), folder / name)
     return folder, tables

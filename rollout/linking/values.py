@@ -16,7 +16,7 @@ from tempfile import TemporaryDirectory
 from unicodedata import category, normalize
 
 from conf.errors import QuorumError
-from conf.output import sync_path
+from conf.output import move_into_place
 from rewards.sql.examples import MAX_VALUE_CHARS
 from rewards.sql.reader import Reader
 from rewards.sql.schema import Table
@@ -114,8 +114,9 @@ def build_index(
                 index.executemany("INSERT INTO value VALUES (?, ?, ?, ?)", _stored(reader, rows))
                 index.executescript(_BY_KEY + _TRIGRAMS * similar + _FREQUENCY)
             if sync:
-                sync_path(made)
-            made.replace(file)
+                move_into_place(made, file)
+            else:
+                made.replace(file)
     except (OSError, sqlite3.Error) as error:
         raise QuorumError(f"{file} cannot be written: {error}") from error
 

@@ -21,11 +21,7 @@ def weaken_conflicts(conflicts: Sequence[Conflict], pair: Comparison, probe: Pro
 def _is_counted(conflict: Conflict, pair: Comparison, probe: Probe) -> bool:
     """Whether the query counts the rows of a table in which the column that it lacks has another value in each."""
     names = pair.names
-    if (
-        conflict.kind != "name"
-        or conflict.name not in names.declared
-        or "count" not in pair.query.calls.values()
-    ):
+    if conflict.kind != "name" or conflict.name not in names.declared or "count" not in pair.query.calls.values():
         return False
     table_name, column_name = names.declared[conflict.name]
     table = next(one for one in probe.dialect.schema(probe.query.database).tables if one.name == table_name)

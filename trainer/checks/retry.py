@@ -9,16 +9,17 @@ import shlex
 from collections.abc import Collection, Mapping
 from itertools import count
 from pathlib import Path
-from shutil import copytree, rmtree
+from shutil import copytree
 from typing import Any
 
 from omegaconf import OmegaConf
 
 from conf.load import quoted
+from conf.output import replace_text, write_folder
 from conf.own_data import USUAL
 from conf.schema.root import TrainConfig
 from records.checkpoint import POLICY, step_of
-from records.files import read_rows, write_atomically
+from records.files import read_rows
 from records.heldout import METRICS
 from records.index.collect import checkpoints
 from records.parent import read_parent
@@ -92,13 +93,8 @@ def _read_first_model(run: Path) -> dict[str, Any]:
 def _keep_policy(checkpoint: Path, folder: Path) -> None:
     if (folder / POLICY).is_dir():  # a run may have started from it already
         return
-    hidden = folder / f".{POLICY}.writing"
-    rmtree(hidden, ignore_errors=True)
-    try:
-        copytree(checkpoint / POLICY, hidden, copy_function=link_or_copy)
-        hidden.rename(folder / POLICY)
-    finally:
-        rmtree(hidden, ignore_errors=True)
+    with write_folder(folder / POLICY) as hidden:
+        copytree(checkpoint / POLICY, hidden, copy_function=link_or_copy, dirs_exist_ok=True)
 
 
 def _find_free_name(run: Path) -> str:
@@ -122,7 +118,7 @@ def _lower_rate(config: TrainConfig, run: Path, step: int, notice_steps: Collect
 def _write_settings(file: Path, values: dict[str, Any]) -> None:
     # Without a named experiment, a pretrained model on the user's own questions would get another recipe.
     settings = {"experiment": USUAL} | make_relative(_escape_references(values), file.parent)
-    write_atomically(file, OmegaConf.to_yaml(OmegaConf.create(settings)))
+    replace_text(file, OmegaConf.to_yaml(OmegaConf.create(settings)))
 
 
 def _escape_references(value: Any) -> Any:

@@ -11,7 +11,8 @@ from pathlib import Path
 from pydantic import BaseModel, ValidationError
 
 from conf.errors import first_line
-from records.files import RecordsDamaged, write_atomically
+from conf.output import replace_text
+from records.files import RecordsDamaged
 from rewards.carriers import SqlTask
 
 REJECTED = "rejected_queries.jsonl"
@@ -25,7 +26,7 @@ class Rejected(BaseModel):
 
 def write_rejected(run: Path, rejected: Iterable[Rejected]) -> None:
     """Raises OSError."""
-    write_atomically(run / REJECTED, "".join(f"{row.model_dump_json()}\n" for row in rejected))
+    replace_text(run / REJECTED, "".join(f"{row.model_dump_json()}\n" for row in rejected))
 
 
 def read_rejected(run: Path, like: SqlTask) -> list[SqlTask]:

@@ -9,10 +9,9 @@ from typing import Any, Protocol
 
 from conf.errors import QuorumError
 from conf.events import report
-from conf.output import write_folder
+from conf.output import replace_text, write_folder
 from conf.schema.root import TrainConfig
 from records.checkpoint import CheckpointFailed
-from records.files import write_atomically
 from trainer.batch.sequences import SkippedUpdates, TrainingSequence
 from trainer.pipeline.loop import StepOutcome
 
@@ -44,7 +43,7 @@ class SkippedBatch:
 def write_batch(file: Path, batch: SkippedBatch) -> None:
     """Writes JSON with NaN and Infinity, as Python does, because these may be the values to find."""
     file.parent.mkdir(parents=True, exist_ok=True)
-    write_atomically(file, json.dumps(asdict(batch), default=sorted))  # a set of groups
+    replace_text(file, json.dumps(asdict(batch), default=sorted))  # a set of groups
 
 
 async def keep(place: Path, batch: SkippedBatch, save: Callable[[Path], Awaitable[None]]) -> None:

@@ -11,8 +11,9 @@ from pydantic import PositiveInt, TypeAdapter, ValidationError
 
 from conf.errors import first_line
 from conf.events import report
+from conf.output import replace_text
 from conf.schema.root import TrainConfig
-from records.files import RecordsDamaged, write_atomically
+from records.files import RecordsDamaged
 
 FILE = "pass_limits.json"
 Stage = Literal["SFT", "GRPO"]
@@ -50,7 +51,7 @@ class SavedLimit:
             return
         entries = self._read_entries()
         entries[self._stage] = _Entry(tokens=tokens, micro_batch_tokens=self._setting)
-        write_atomically(self._file, _ENTRIES.dump_json(entries, indent=1).decode() + "\n")
+        replace_text(self._file, _ENTRIES.dump_json(entries, indent=1).decode() + "\n")
         why = (
             f"{self._stage} ran out of memory, and goes on with passes of {tokens} tokens instead of {before}, "
             "or of one sequence if that is longer. This does not change what is learned. "

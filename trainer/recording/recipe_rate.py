@@ -10,10 +10,11 @@ from dataclasses import replace
 from pathlib import Path
 
 from conf.errors import first_line
+from conf.output import replace_text
 from conf.own_data import typed_values
 from conf.own_files import CommandLine
 from conf.schema.root import TrainConfig
-from records.files import RecordsDamaged, RecordsNotWritten, write_atomically
+from records.files import RecordsDamaged, RecordsNotWritten
 
 FILE = "recipe.json"
 RATE = "learner.learning_rate"
@@ -39,7 +40,7 @@ def _omit_rate(overrides: Sequence[str]) -> tuple[str, ...]:
 def write_recipe_rate(config: TrainConfig, run: Path) -> None:
     """Raises RecordsNotWritten."""
     try:
-        write_atomically(run / FILE, json.dumps({"learning_rate": config.recipe_rate}) + "\n")
+        replace_text(run / FILE, json.dumps({"learning_rate": config.recipe_rate}) + "\n")
     except OSError as error:
         raise RecordsNotWritten(f"{run / FILE} cannot be written: {error.strerror}") from error
 

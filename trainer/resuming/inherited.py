@@ -13,10 +13,11 @@ from pathlib import Path
 from pydantic import TypeAdapter, ValidationError
 
 from conf.errors import first_line
+from conf.output import replace_text
 from conf.schema.root import TrainConfig
 from conf.schema.stages import SftConfig
 from records.checkpoint import POLICY
-from records.files import RecordsDamaged, RecordsNotWritten, write_atomically
+from records.files import RecordsDamaged, RecordsNotWritten
 from records.identity import Fact, Facts
 from trainer.prepared.sample import select_sample_fact
 from trainer.prepared.searchable import FOUND_QUERIES
@@ -36,8 +37,8 @@ def write_inheritance(config: TrainConfig, run: Path, folder: Path) -> None:
     facts = select_inherited(saved) or {FACT: Fact(settings, "those of the damaged run", "start another run")}
     facts |= select_sample_fact(saved)
     if (run / FOUND_QUERIES).is_file():
-        write_atomically(folder / FOUND_QUERIES, (run / FOUND_QUERIES).read_text(encoding="utf-8"))
-    write_atomically(folder / FILE, json.dumps({name: asdict(fact) for name, fact in facts.items()}, indent=1) + "\n")
+        replace_text(folder / FOUND_QUERIES, (run / FOUND_QUERIES).read_text(encoding="utf-8"))
+    replace_text(folder / FILE, json.dumps({name: asdict(fact) for name, fact in facts.items()}, indent=1) + "\n")
 
 
 def find_inheritance(config: TrainConfig) -> Path | None:

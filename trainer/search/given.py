@@ -9,7 +9,8 @@ from pathlib import Path
 from pydantic import BaseModel, ValidationError
 
 from conf.errors import first_line
-from records.files import RecordsDamaged, write_atomically
+from conf.output import replace_text
+from records.files import RecordsDamaged
 from rewards.carriers import SqlTask
 from trainer.search.databases import Databases
 from trainer.search.known import list_least_chances
@@ -26,7 +27,7 @@ class Given(BaseModel):
 
 def write_given(run: Path, given: Iterable[Given]) -> None:
     """Raises OSError."""
-    write_atomically(run / GIVEN, "".join(f"{one.model_dump_json()}\n" for one in given))
+    replace_text(run / GIVEN, "".join(f"{one.model_dump_json()}\n" for one in given))
 
 
 def read_given(run: Path) -> list[Given]:

@@ -15,9 +15,10 @@ from time import monotonic
 from pydantic import BaseModel, ValidationError
 
 from conf.errors import first_line
+from conf.output import replace_text
 from conf.schema.root import TrainConfig
 from conf.terminal import visible
-from records.files import RecordsDamaged, write_atomically
+from records.files import RecordsDamaged
 from rewards.carriers import SqlTask
 from rewards.sql.executor import ExecutorPool
 from rollout.short.learned import seen_joins
@@ -186,7 +187,7 @@ class _Stage:
 
 def _write(file: Path, tasks: Sequence[SqlTask]) -> None:
     lines = (_Line(id=task.id, question=task.question, sql=task.gold_sqls[0]).model_dump() for task in tasks)
-    write_atomically(file, "".join(json.dumps(line, ensure_ascii=False) + "\n" for line in lines))
+    replace_text(file, "".join(json.dumps(line, ensure_ascii=False) + "\n" for line in lines))
 
 
 def _read(file: Path) -> dict[str, str]:

@@ -5,7 +5,6 @@ the content of every prompt, every answer, and the versions of the libraries tha
 and another CPU may round differently.
 """
 
-import fcntl
 import hashlib
 import json
 import os
@@ -21,24 +20,25 @@ from typing import Any
 from pydantic import TypeAdapter, ValidationError
 
 from conf.errors import QuorumError, first_line
+from conf.locks import try_lock
 from conf.output import publish
 from conf.schema.learner import PretrainedModel
 from conf.schema.rollout import SELECTED
 from conf.schema.root import TrainConfig
 from conf.schema.stages import SFT_IRRELEVANT
-from records.digests import weights_digest
+from records.digests import digest_of, files_digest, weights_digest
 from records.stage_marks import unfinished
 from rewards.answers.equality import RULE
 from rewards.sql.dialect import dialect_of
 from rewards.sql.glossary import file_beside
 from rollout.prompt.schema import SchemaReader
 from rollout.prompt.template_files import is_changed_by_fitting
+from rollout.prompt.tokenizer import tokenizer_files
 from rollout.tasks import mix_weights
 from rollout.tasks.carriers import Dropped, TaskSet
 from rollout.tasks.records import evenly_spaced
+from trainer.model_folder import GENERATION
 from trainer.sft.corpus import trace_of
-from trainer.sft.model_files import digest_model, is_made_from
-from trainer.sft.progress import keeps_base
 
 RECIPE = 12
 """Increase this when trainer/sft writes something else for the same settings."""
@@ -60,31 +60,22 @@ def content_hash(config: TrainConfig, tasks: TaskSet) -> str:
 
     Raises DatabaseUnreadable, WeightsUnreadable.
     """
-    return _add_model_files(hash_without_files(config, tasks), config)
-
-
-def find_stage_name(config: TrainConfig, tasks: TaskSet) -> str:
-    """The content hash, unless sft.cache has the stage only under the name that an earlier release gave it. Raises
-    QuorumError.
-    """
-    cache, earlier = Path(config.sft.cache), hash_without_files(config, tasks)
-    name = _add_model_files(earlier, config)
-    if (cache / name).is_dir() or not (cache / earlier).is_dir():
-        return name
-    assert isinstance(config.model, PretrainedModel)  # any other stage has only one name
-    is_copy = keeps_base(history_of(cache / earlier))
-    fits = is_made_from(cache / earlier, Path(config.model.path), config.prompt, is_copy=is_copy)
-    return earlier if fits else name
-
-
-def _add_model_files(name: str, config: TrainConfig) -> str:
+    name = _hash_inputs(config, tasks)
     if not isinstance(config.model, PretrainedModel):
         return name
-    return hashlib.sha256(f"{name} {digest_model(Path(config.model.path))}".encode()).hexdigest()[:20]
+    return hashlib.sha256(f"{name} {_digest_model(Path(config.model.path))}".encode()).hexdigest()[:20]
 
 
-def hash_without_files(config: TrainConfig, tasks: TaskSet) -> str:
-    """The name that releases up to 0.8.0 gave the stage. Of a model's folder it has only a sample of the weights."""
+find_stage_name = content_hash
+
+
+def _digest_model(folder: Path) -> str:
+    """The digest of every file that a stage reads or copies, each read completely."""
+    others = files_digest(folder, ["config.json", GENERATION, *tokenizer_files(folder)])
+    return digest_of([weights_digest(folder, whole=True), others])
+
+
+def _hash_inputs(config: TrainConfig, tasks: TaskSet) -> str:
     model, prompt, sft = config.model, config.for_sft().prompt, config.sft
     schemas = SchemaReader(prompt.example_values)
     digest = hashlib.sha256()
@@ -100,7 +91,7 @@ def hash_without_files(config: TrainConfig, tasks: TaskSet) -> str:
             add("fitted chat template")
     add(prompt.dump_for_names())
     if prompt.rows and sft.spellings > 1:
-        add("rows in each spelling")  # earlier releases taught them in only one
+        add("rows in each spelling")
     if config.history != "append":
         add(f"history {config.history}")
     add(mix_weights(config.data))
@@ -192,11 +183,7 @@ def working(folder: Path) -> Iterator[Path]:
     place = unfinished(folder)
     with ExitStack() as opened:
         try:
-            place.mkdir(parents=True, exist_ok=True)
-            lock = opened.enter_context((place / ".lock").open("ab"))
-            try:
-                fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
-            except BlockingIOError:
+            if not opened.enter_context(try_lock(place / ".lock")):
                 place = Path(opened.enter_context(tempfile.TemporaryDirectory(prefix=".sft-", dir=folder.parent)))
         except OSError as error:
             raise QuorumError(f"sft.cache={folder.parent}: cannot be written: {error}") from error

@@ -10,6 +10,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
+from conf.output import move_into_place
 from rewards.ray_files import call_at_driver, fetch_folder, writing_for_driver
 
 STATE, WEIGHTS, OPTIMIZER, SCHEDULER = "trainer_state.json", "model.safetensors", "optimizer.pt", "scheduler.pt"
@@ -51,7 +52,7 @@ def _commit(incoming: Path, step: int, best_step: int | None) -> None:
     place = incoming.parent
     newest = name_checkpoint(place, step)
     shutil.rmtree(newest, ignore_errors=True)  # the half of one, by an earlier release
-    incoming.rename(newest)
+    move_into_place(incoming, newest)
     kept = {newest} if best_step is None else {newest, name_checkpoint(place, best_step)}
     for folder in {*place.glob("checkpoint-*"), *place.glob(f"{_INCOMING}*")} - kept:
         shutil.rmtree(folder, ignore_errors=True)

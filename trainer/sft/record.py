@@ -9,9 +9,10 @@ import shutil
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 
+from conf.output import replace_text
 from records.carried import write_carried
 from records.checkpoint import RunState
-from records.files import RecordsNotWritten, write_atomically
+from records.files import RecordsNotWritten
 from records.heldout import SFT_HELDOUT, write_evaluations
 from records.identity import Identity
 from records.metrics import Sinks, StepMetrics
@@ -102,7 +103,7 @@ class StageRows:
 
     def _write(self) -> None:
         try:
-            write_atomically(self._file, "".join(json.dumps(_metrics_of(one).row()) + "\n" for one in self._reports))
+            replace_text(self._file, "".join(json.dumps(_metrics_of(one).row()) + "\n" for one in self._reports))
         except OSError as error:
             raise RecordsNotWritten(f"{self._file} cannot be written: {error.strerror}") from error
 

@@ -37,7 +37,7 @@ from trainer.sft.base_model import base_folder
 from trainer.sft.branches import expand_branches
 from trainer.sft.cache import (
     check_writable,
-    find_stage_name,
+    content_hash,
     history_of,
     keep_history,
     keep_left_out,
@@ -97,7 +97,7 @@ def tune(
 
     Raises QuorumError when no task can be learned from, or when the model or the cache cannot be used.
     """
-    folder = Path(config.sft.cache) / (name or find_stage_name(config, tasks))
+    folder = Path(config.sft.cache) / (name or content_hash(config, tasks))
     if folder.is_dir():
         for progress in replay_history(history_of(folder)):
             report(progress)

@@ -5,12 +5,13 @@ while it waits here: the job whose turn it is may be waiting for them.
 """
 
 import asyncio
-import fcntl
 import time
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
 from pathlib import Path
 from typing import IO
+
+from filelock import lock_descriptor
 
 from conf.errors import QuorumError
 from rollout.turns import Turn
@@ -64,9 +65,7 @@ def _wait(lock: IO[bytes], stage: Path, job: str, place: Turn) -> str | None:
 
 
 def _try_lock(lock: IO[bytes], job: str) -> bool:
-    try:
-        fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
-    except BlockingIOError:
+    if not lock_descriptor(lock.fileno(), blocking=False):
         return False
     lock.truncate(0)
     lock.write(job.encode())

@@ -1,6 +1,5 @@
 """Runs the trainer service in this process: the HTTP server, and beside it the dispatcher."""
 
-import fcntl
 import socket
 import threading
 from collections.abc import Iterator
@@ -11,6 +10,7 @@ import uvicorn
 
 from conf.errors import ConfigError, QuorumError
 from conf.events import Lines, listening
+from conf.locks import try_lock
 from conf.terminal import say, terminable
 from conf.web.access import usable_token
 from conf.web.address import address_family, authority, cannot_listen, check_port
@@ -102,10 +102,7 @@ def _listen(host: str, port: int) -> socket.socket:
 
 @contextmanager
 def _hold(folder: Path) -> Iterator[None]:
-    (folder / OWN_FILES).mkdir(parents=True, exist_ok=True)
-    with (folder / OWN_FILES / "lock").open("ab") as lock:
-        try:
-            fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
-        except BlockingIOError:
-            raise QuorumError(f"another service uses {folder}: end it, or choose another --dir") from None
+    with try_lock(folder / OWN_FILES / "lock") as is_ours:
+        if not is_ours:
+            raise QuorumError(f"another service uses {folder}: end it, or choose another --dir")
         yield

@@ -8,7 +8,6 @@ A trace is found by the vector of its reasoning, or in a store `by_question` by 
 store opens the files of the other, and computes its own vectors from their texts.
 """
 
-import os
 import sqlite3
 from collections import Counter
 from collections.abc import Iterator, Sequence
@@ -21,6 +20,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from conf.errors import QuorumError
+from conf.output import replace_path
 from rewards.components.memory.embedders import Embedder, Vectors
 from rewards.components.memory.neighbours import EXACT_LIMIT, ApproximateIndex, ExactIndex, NeighbourIndex
 from rewards.components.memory.trace import VerifiedTrace
@@ -140,20 +140,12 @@ class TraceStore:
 
         target = Path(path)
         target.parent.mkdir(parents=True, exist_ok=True)
-        partial = target.with_name(f".{target.name}.{os.getpid()}.partial")
-        partial.unlink(missing_ok=True)
-        database = Database(partial)
-        try:
+        with replace_path(target) as partial, closing(Database(partial)) as database:
             meta = {"format": FORMAT, "embedder": self._embedder.name, "dimensions": self._embedder.dimensions}
             database.table("meta").insert(meta | {"by_question": self._by_question})
             columns = {"task_id": str, "db_id": str, "reasoning": str, "correct": int, "vector": bytes, "question": str}
             database.table("traces").create({"id": int, **columns}, pk="id")
             database.table("traces").insert_all(row for part in self._by_outcome.values() for row in part.rows())
-        finally:
-            database.close()
-        with open(partial, "rb") as file:
-            os.fsync(file.fileno())
-        os.replace(partial, target)
 
     def load(self, path: str | Path) -> None:
         """Replaces the contents by those of a file. Raises MemoryStoreInvalid, and then leaves the store unchanged."""

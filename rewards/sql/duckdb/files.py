@@ -20,6 +20,7 @@ from pathlib import Path
 import duckdb
 
 from conf.events import FILE_NOTES
+from conf.output import move_into_place
 from rewards.sql import files
 from rewards.sql.duckdb.settings import closed
 from rewards.sql.files import Stamp, digest, is_single_table, is_table_set, make_own_folder, survey_tables
@@ -161,8 +162,8 @@ def _load_once(source: Path, content: tuple[object, ...], name: str, load: Calla
         target.parent.mkdir(exist_ok=True)
         with tempfile.TemporaryDirectory(prefix=".loading-", dir=target.parent) as scratch:
             load(Path(scratch))
-            os.replace(Path(scratch) / "told", told)
-            os.replace(Path(scratch) / "loaded", target)
+            move_into_place(Path(scratch) / "told", told)
+            move_into_place(Path(scratch) / "loaded", target)
     _tell(source, told)
     return str(target)
 

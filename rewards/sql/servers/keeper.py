@@ -52,7 +52,7 @@ def main(
 
 def _is_free(lock: int) -> bool:
     try:
-        fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
+        fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)  # under `python -S` there is no filelock
     except BlockingIOError:
         return False
     return True

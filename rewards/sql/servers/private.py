@@ -22,6 +22,7 @@ from hashlib import blake2b
 from pathlib import Path
 from typing import IO
 
+from conf.locks import make_lock
 from conf.processes import PLACES, room_in
 from rewards.sql.schema import DatabaseUnreadable
 from rewards.sql.servers import keeper
@@ -96,11 +97,11 @@ class Server:
                 os.chown(folder, *account)
             elif folder.is_symlink() or folder.stat().st_uid != os.getuid():
                 raise PermissionError(f"{folder} belongs to another user")
-        with open(home / "starting", "a") as starting:
-            fcntl.flock(starting, fcntl.LOCK_EX)  # one process starts it, the others wait here
+        with make_lock(home / "starting"):  # one process starts it, the others wait here
             if home not in _held or not os.fstat(_held[home].fileno()).st_nlink:  # temporary files may be cleared
                 users = open(home / "users", "a")  # noqa: SIM115 (held until this process ends)
-                fcntl.flock(users, fcntl.LOCK_SH)  # waits for the end of a server that is being stopped
+                # A shared lease, which filelock does not offer. It waits for the end of a server that is being stopped.
+                fcntl.flock(users, fcntl.LOCK_SH)
                 _held[home] = users
             if self.runs(home):
                 return

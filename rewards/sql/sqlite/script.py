@@ -16,6 +16,7 @@ from contextlib import closing
 from itertools import count
 from pathlib import Path
 
+from conf.output import move_into_place
 from rewards.sql.files import Stamp, digest, located, make_own_folder, recognise_script
 from rewards.sql.schema import DatabaseUnreadable
 from rewards.sql.scripts.packed import FileUnfit
@@ -71,8 +72,8 @@ def load_script(path: str, stamp: Stamp) -> str | None:
             with tempfile.TemporaryDirectory(prefix=".loading-", dir=target.parent) as scratch:
                 notes = _make_database(path, Path(scratch, "loaded"), _ADVICE[engine])
                 Path(scratch, "told").write_text(json.dumps(notes))
-                os.replace(Path(scratch, "told"), told)
-                os.replace(Path(scratch, "loaded"), target)
+                move_into_place(Path(scratch, "told"), told)
+                move_into_place(Path(scratch, "loaded"), target)
         for note in json.loads(told.read_text()):
             tell_note(path, note)
     except FileUnfit as error:

@@ -11,7 +11,6 @@ unreadable, with the reason. If the file changes after `readable` has returned, 
 """
 
 import atexit
-import fcntl
 import os
 import shutil
 import sqlite3
@@ -156,13 +155,15 @@ class _Copies:
         raise DatabaseUnreadable(f"{path} is being written: it changed while it was copied, {ATTEMPTS} times")
 
     def _own_folder(self) -> Path:
+        from filelock import lock_descriptor  # few databases need a copy
+
         while self._folder is None or not self._folder.is_dir():
             _remove_abandoned()
             self._folder = Path(tempfile.mkdtemp(prefix=PREFIX))
             atexit.register(shutil.rmtree, self._folder, ignore_errors=True)
             self._lease = os.open(self._folder / "lease", os.O_RDWR | os.O_CREAT, 0o600)
             # A process that found the lease before it was locked has removed the folder by the time it is.
-            fcntl.flock(self._lease, fcntl.LOCK_EX)
+            lock_descriptor(self._lease)
         return self._folder
 
 
@@ -191,11 +192,13 @@ def _settle(path: str, copy: Path) -> None:
 
 def _remove_abandoned() -> None:
     """Removes the folders of processes that were killed. Nobody holds their lock."""
+    from filelock import lock_descriptor
+
     for folder in Path(tempfile.gettempdir()).glob(f"{PREFIX}*"):
         with suppress(OSError):  # another user's folder, or another process removes it too
             lease = os.open(folder / "lease", os.O_RDWR)
             try:
-                fcntl.flock(lease, fcntl.LOCK_EX | fcntl.LOCK_NB)
-                shutil.rmtree(folder, ignore_errors=True)
+                if lock_descriptor(lease, blocking=False):
+                    shutil.rmtree(folder, ignore_errors=True)
             finally:
                 os.close(lease)

@@ -12,9 +12,9 @@ from contextlib import closing
 from datetime import date
 from hashlib import blake2b
 from pathlib import Path
-from tempfile import TemporaryDirectory
 
 from conf.errors import QuorumError
+from conf.output import replace_path
 from rewards.carriers import Value
 from rewards.sql.dialect import dialect_named
 from rewards.sql.files import make_own_folder
@@ -41,9 +41,8 @@ def prepare_database(root: Path, table: TableKey) -> str:
     try:
         file = make_own_folder("wtq") / f"{'_'.join(table)}-{digest}.sqlite"
         if not file.is_file():
-            with TemporaryDirectory(dir=file.parent) as scratch:
-                write_table(Path(scratch, file.name), drop_totals(cells), derive=True)
-                Path(scratch, file.name).replace(file)
+            with replace_path(file) as partial:
+                write_table(partial, drop_totals(cells), derive=True)
     except OSError as error:
         raise QuorumError(f"the database of {table_file(root, table)} cannot be written: {error}") from error
     return str(file)

@@ -126,11 +126,21 @@ def test_a_replaced_file_has_its_mode_before_its_content_and_is_on_the_disk_befo
     file.write_text("old")
     file.chmod(0o440)
     monkeypatch.setattr(os, "fsync", lambda opened: seen.append(file.read_text()))
-    with replace_file(file, sync=True, mode_of=file) as stream:
+    with replace_file(file, mode_of=file) as stream:
         assert os.fstat(stream.fileno()).st_mode & 0o777 == 0o640
         stream.write(b"new")
-    replace_text(file, "without waiting")
     assert (seen, os.listdir(tmp_path)) == (["old", "new"], [file.name])
+
+
+def test_all_of_a_folder_is_on_the_disk_before_its_name(tmp_path, monkeypatch):
+    folder, seen = tmp_path / "model", []
+    monkeypatch.setattr(os, "fsync", lambda opened: seen.append((os.fstat(opened).st_ino, folder.exists())))
+    with write_folder(folder) as hidden:
+        (hidden / "deep").mkdir()
+        (hidden / "deep" / "weights").write_text("1")
+        (hidden / "dangling").symlink_to("nowhere")
+    before = [(path.stat().st_ino, False) for path in (folder / "deep" / "weights", folder / "deep", folder)]
+    assert seen == [*before, (tmp_path.stat().st_ino, True)]
 
 
 def write_named(folder, name, *, shared=False, meanwhile=lambda: None):

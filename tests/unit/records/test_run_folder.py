@@ -9,7 +9,8 @@ from pathlib import Path
 
 import pytest
 
-from records.files import Json, RecordsDamaged, RecordsNotWritten, RowWriter, read_rows, rewind, write_atomically
+from conf.output import replace_text
+from records.files import Json, RecordsDamaged, RecordsNotWritten, RowWriter, read_rows, rewind
 from records.run_folder import LedgerRow, RunFolder, RunFolderError, read_config, read_summary
 from records.summary import RunSummary, Status, engine_versions, summarise
 from tests.support.paths import ROOT
@@ -297,7 +298,7 @@ def test_the_summary_of_a_run_that_never_stepped(tmp_path: Path) -> None:
     assert summary is not None
     assert summary["steps"] == 0
     assert summary["greedy_ex_after"] is None
-    write_atomically(tmp_path / "summary.json", "{")
+    replace_text(tmp_path / "summary.json", "{")
     with pytest.raises(RecordsDamaged, match="summary.json"):
         read_summary(tmp_path)
 

@@ -8,9 +8,9 @@ import shlex
 import sys
 from collections.abc import Iterable, Sequence
 from pathlib import Path
-from tempfile import TemporaryDirectory
 
 from conf.errors import QuorumError
+from conf.output import write_folder
 from conf.terminal import say, tell_errors
 from trials.business.people.build import build_set
 from trials.business.people.sources import Source, read_manifest
@@ -37,14 +37,12 @@ def main(arguments: Sequence[str]) -> int:
         raise QuorumError(f"{given.output} must be a new name in an existing folder")
 
     # A half that lacks a database would get a score like a whole one, so the output appears at once.
-    with TemporaryDirectory(dir=given.output.parent) as scratch:
-        built = Path(scratch, "built")
+    with write_folder(given.output) as built:
         for name, source in sources.items():
             (built / source.half).mkdir(parents=True, exist_ok=True)
             build_set(source, given.clones, built / source.half / f"{name}.sqlite")
             left_out = sum(map(len, source.left_out.values()))
             say(f"{source.half}/{name}: {source.kept} questions, and {left_out} left out")
-        built.rename(given.output)
     return 0
 
 

@@ -1,4 +1,4 @@
-"""The cache gives no stage that was made from other files of the model, and keeps those of earlier releases in use."""
+"""The cache gives no stage that was made from other files of the model."""
 
 import json
 import shutil
@@ -15,7 +15,6 @@ from rollout.tasks import load_tasks
 from tests.support.models.tiny_qwen2 import tiny_qwen2
 from trainer.sft.base_model import train_tokenizer
 from trainer.sft.begun import BegunStage, stage_name
-from trainer.sft.cache import content_hash, hash_without_files
 from trainer.sft.stage import tune
 
 LINE = {"question": "which dogs?", "database": "dogs.sqlite", "sql": "SELECT name FROM dog"}
@@ -66,14 +65,6 @@ def find_stage(root, *more):
     return name if (root / "cache" / name).is_dir() else None
 
 
-def rename_as_earlier(root):
-    config = configure(root)
-    tasks = load_tasks(config.data)
-    name = hash_without_files(config, tasks)
-    (root / "cache" / content_hash(config, tasks)).rename(root / "cache" / name)
-    return name
-
-
 def add_template(model):
     (model / "additional_chat_templates").mkdir()
     shutil.copy(model / "chat_template.jinja", model / "additional_chat_templates" / "tool_use.jinja")
@@ -92,11 +83,8 @@ CHANGES = {
 }
 
 
-@pytest.mark.parametrize("is_earlier", [False, True])
 @pytest.mark.parametrize("change", CHANGES)
-def test_a_changed_file_needs_a_new_stage(root, change, is_earlier):
-    if is_earlier:
-        rename_as_earlier(root)
+def test_a_changed_file_needs_a_new_stage(root, change):
     CHANGES[change](root / "model")
     assert find_stage(root) is None
 
@@ -109,17 +97,15 @@ def test_a_changed_row_in_the_middle_of_a_matrix_needs_a_new_stage(root):
     assert find_stage(root) is None
 
 
-def test_an_unchanged_model_finds_its_stage_under_either_name(root):
+def test_an_unchanged_model_finds_its_stage(root):
     (root / "model" / "README.md").write_text("No stage reads this.")
     (stage,) = (root / "cache").glob("[!.]*")
     assert find_stage(root) == stage.name
-    earlier = rename_as_earlier(root)
-    assert earlier != stage.name
-    assert find_stage(root) == earlier
 
 
 def test_a_begun_run_keeps_its_stage(root):
-    earlier = rename_as_earlier(root)
-    BegunStage(name=earlier, facts=setting_facts(configure(root))).write(root)
+    begun = find_stage(root)
+    BegunStage(name=begun, facts=setting_facts(configure(root))).write(root)
     CHANGES["sampling"](root / "model")
-    assert find_stage(root, "resume=auto") == earlier
+    assert find_stage(root) is None
+    assert find_stage(root, "resume=auto") == begun
