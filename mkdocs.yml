@@ -4,7 +4,7 @@ site_description: A distributed GRPO trainer for text-to-SQL
 site_dir: build/site
 use_directory_urls: false
 exclude_docs: /hooks/
-watch: [README.md, CONTRIBUTING.md]
+watch: [README.md, CONTRIBUTING.md, CHANGELOG.md]
 
 strict: true
 validation:

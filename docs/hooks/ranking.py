@@ -2,7 +2,7 @@
 
 from mkdocs.structure.pages import Page
 
-DETAILS = ("reference/quorum-", "design/", "results/", "upgrading.md", "contributing.md")
+DETAILS = ("reference/quorum-", "design/", "results/", "changelog.md", "contributing.md")
 """Pages that repeat the words of the guides. Many verbs, for example, have the same settings."""
 
 

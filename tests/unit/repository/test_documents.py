@@ -9,7 +9,7 @@ from conf.options import FIRST_CHOICES, list_options
 from conf.schema.root import TrainConfig
 from tests.support.paths import ROOT
 
-PAGES = (ROOT / "README.md", ROOT / "CONTRIBUTING.md", *sorted((ROOT / "docs").rglob("*.md")))
+PAGES = (ROOT / "README.md", ROOT / "CONTRIBUTING.md", ROOT / "CHANGELOG.md", *sorted((ROOT / "docs").rglob("*.md")))
 LONGEST = 110
 
 
