@@ -14,7 +14,6 @@ from conf.load import needed, to_yaml
 from conf.options import summaries
 from conf.own_files import CommandLine, read_command_line
 from conf.paths import absolute
-from conf.reading import restoring_reading
 from conf.terminal import say, tell, terminable
 
 FIRST = "quorum train experiment=quickstart"
@@ -73,7 +72,7 @@ def run_entrypoint(
         if not overrides and not show:
             sys.stderr.write(what_to_choose(primary, about))
             return 2
-        with terminable(), showing_file_notes(say), restoring_reading():
+        with terminable(), showing_file_notes(say):
             if several and training is not None:
                 return training.sweep(overrides, here, None if show else command)
             line = read_command_line(overrides, primary)

@@ -19,7 +19,6 @@ from typing import ParamSpec
 
 from conf.errors import ConfigError, QuorumError, Terminated
 from conf.passwords import without_passwords
-from conf.reading import restoring_reading
 
 Given = ParamSpec("Given")
 _NO_LINES = "\n\t"
@@ -163,8 +162,7 @@ def tell_errors(main: Callable[Given, int]) -> Callable[Given, int]:
     @wraps(main)
     def wrapped(*arguments: Given.args, **keywords: Given.kwargs) -> int:
         try:
-            with restoring_reading():
-                return main(*arguments, **keywords)
+            return main(*arguments, **keywords)
         except QuorumError as error:
             return tell(error)
         except Terminated:

@@ -7,15 +7,19 @@ not paths, so a model or database may be moved.
 
 import json
 from collections.abc import Mapping
-from dataclasses import asdict, dataclass, field, replace
+from dataclasses import asdict, dataclass, replace
 from pathlib import Path
+from typing import Any
 
-from conf.reading import current_reading
+from pydantic import TypeAdapter, ValidationError
+
+from conf.errors import first_line
+from conf.migration import IDENTITY_FORMAT, migrate_identity
 from conf.schema.data import Taught
 from conf.schema.root import TrainConfig
 from conf.schema.stages import SFT_IRRELEVANT
 from records.digests import SplitDigest, digest_of, files_digest, split_digest, weights_digest
-from records.files import write_atomically
+from records.files import RecordsDamaged, write_atomically
 from records.project_paths import make_relative
 from rollout.prompt.tokenizer import tokenizer_files
 from rollout.tasks import TaskSet
@@ -30,8 +34,6 @@ SFT_FACTS = (SFT_TOKENIZER, SFT_WEIGHTS)
 MODEL_CONFIG = "the model's config.json"
 MODEL_WEIGHTS = "the model's weights"
 TRACES = "the traces to imitate"
-READERS = 3
-"""Raise it when the same question file gives other tasks than before (trainer/resuming/earlier_readers.py)."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -58,17 +60,32 @@ class Identity:
     """All facts of a run."""
 
     facts: dict[str, Fact]
-    readers: int = 0
-    """READERS when the file was written; 0 for releases that did not record it."""
-    reread: dict[str, str] = field(default_factory=dict)
-    """By fact, the value that an earlier release got from the same files. It is not written."""
+    outdated: bool = False
+    """Whether its data were read under other rules, so that the same files may give other DATA_FACTS today."""
 
     def write(self, folder: Path) -> None:
         """Writes identity.json by rename. It shows the files of a project by their place in it."""
         facts = {name: replace(one, shown=make_relative(one.shown, folder, ".")) for name, one in self.facts.items()}
-        values = {"facts": {name: asdict(one) for name, one in facts.items()}, "readers": READERS}
-        values["reading"] = current_reading()
+        values = {"format": IDENTITY_FORMAT, "facts": {name: asdict(one) for name, one in facts.items()}}
         write_atomically(folder / FILE, json.dumps(values, indent=1) + "\n")
+
+
+def parse_identity(text: bytes) -> Identity:
+    """Parses an identity.json. Raises ValidationError."""
+    values = migrate_identity(TypeAdapter(dict[str, Any]).validate_json(text))
+    return TypeAdapter(Identity).validate_json(json.dumps(values), strict=True)
+
+
+def read_identity(folder: Path) -> Identity | None:
+    """The identity in the folder of a run or a checkpoint, if it has one. Raises RecordsDamaged."""
+    file = folder / FILE
+    if not file.is_file():
+        return None
+    try:
+        return parse_identity(file.read_bytes())
+    except (OSError, ValidationError) as error:
+        reason = first_line(error, otherwise="it cannot be read")
+        raise RecordsDamaged(f"{file} is damaged ({reason}): remove it to go on unchecked") from error
 
 
 def identity_of(config: TrainConfig, tasks: TaskSet, model: Path | None) -> Identity:
@@ -198,6 +215,10 @@ def name_contents(split: str) -> str:
 
 def name_databases(split: str) -> str:
     return f"the content of the {split} databases"
+
+
+DATA_FACTS = (TRACES, *(name(split) for split in _SPLITS for name in (name_ids, name_contents, name_databases)))
+"""The digests of a run's questions and databases."""
 
 
 def _split_facts(split: str, found: SplitDigest) -> dict[str, Fact]:

@@ -15,7 +15,6 @@ from conf.schema.root import TrainConfig
 from conf.schema.stages import EvaluationConfig
 from conf.terminal import visible
 from records.checkpoint import Checkpoint, damaged
-from records.identity import Identity
 from records.statistics.floors import Floors, floors
 from rewards.carriers import SqlTask
 from rewards.sql.executor import ExecutorPool
@@ -32,8 +31,7 @@ from trainer.prepared.deferred import DeferredPrompts, defer_checks
 from trainer.prepared.gold_checks import check_tasks, drop_unjudged
 from trainer.prepared.preparer import QuestionPreparer
 from trainer.prepared.prompts import PromptMaker
-from trainer.prepared.sample import BY_SCRIPTS, Sample
-from trainer.resuming.earlier_readers import TRAINING_FACTS, adapt_stream
+from trainer.prepared.sample import Sample, enlarge_sample
 from trainer.sft.arms import taught
 from trainer.sft.episodes import add_episodes
 from trainer.sft.gold_tokens import GoldTokens
@@ -112,9 +110,8 @@ def checked(config: TrainConfig, tasks: TaskSet, sample: Sample | None = None) -
         else:
             train = shown = _check(tuple(learned.values()), config, config.reward, pool)
         train = drop_unjudged(train, config, pool)
-        if tasks.listed and _lacks_a_source(tasks.train, train):
-            # Only more tasks can tell whether any remains: all of them, as far as their scripts can soon be opened.
-            return checked(config, given, BY_SCRIPTS)
+        if sample is not None and sample.training_rows is None and _lacks_a_source(tasks.train, train):
+            return checked(config, given, enlarge_sample(sample, given))  # only more tasks can tell whether any remains
         heldout = _check(tasks.heldout, config, evaluation_reward(config.reward, config.evaluation.instances), pool)
         good = {task.id: task for task in shown.tasks}
         answers = plain_answers([good[task.id] for task in imitated if task.id in good], config, pool)
@@ -224,19 +221,15 @@ def _render_heldout(config: TrainConfig, tasks: TaskSet, maker: PromptMaker) -> 
     return maker.make_prompts(tasks.heldout)
 
 
-def restore(
-    stream: Stream, checkpoint: Checkpoint, identity: Identity | None = None, ids: Collection[str] = ()
-) -> None:
-    """Continues the stream from a checkpoint. Raises StreamMismatch for a stream of other tasks, and CheckpointInvalid
-    for a damaged one. If `identity` says that the training tasks are read differently now, it goes on over `ids`.
+def restore(stream: Stream, checkpoint: Checkpoint) -> bool:
+    """Continues the stream from a checkpoint, and returns whether that had the same questions. Raises StreamMismatch
+    for another seed or sampler, and CheckpointInvalid for a damaged stream.
     """
     state = checkpoint.stream_state()
     if state is None:
-        return
-    if identity is not None and not identity.reread.keys().isdisjoint(TRAINING_FACTS):
-        state = adapt_stream(state, stream.state_dict(), ids)
+        return True
     try:
-        stream.load_state_dict(state)
+        return stream.load_state_dict(state)
     except StreamDamaged as error:
         raise damaged(checkpoint.stream, checkpoint.folder, str(error)) from error
 

@@ -12,9 +12,8 @@ from pathlib import Path
 from conf.errors import QuorumError
 from conf.shipped import is_shipped
 from records.adapter_base import Base, find_base, read_base
-from records.checkpoint import read_as
 from records.digests import weights_digest
-from records.identity import FILE, MODEL_WEIGHTS, SFT_WEIGHTS, Identity
+from records.identity import FILE, MODEL_WEIGHTS, SFT_WEIGHTS, read_identity
 from records.index.register import index_path
 from records.merged import list_carried
 from records.model_folder import base_folder
@@ -106,9 +105,10 @@ def write_adapters(run: TrainedRun, adapters: Adapters, hidden: Path, folder: Pa
 
 def _find_start(run: TrainedRun) -> Path:
     """The policy from which GRPO started, by the digest in the checkpoint's identity."""
-    if not (run.checkpoint / FILE).is_file():
+    identity = read_identity(run.checkpoint)
+    if identity is None:
         raise NoAdapters(f"{run.checkpoint} does not say which weights its adapters need: export it without --adapter")
-    facts, model = read_as(Identity, run.checkpoint / FILE, run.checkpoint).facts, run.config.model
+    facts, model = identity.facts, run.config.model
     fact = facts.get(SFT_WEIGHTS) or facts.get(MODEL_WEIGHTS)
     # With sft.enabled the fact is there also if the stage had nothing to train on, and then is that of the model.
     if SFT_WEIGHTS in facts and (stage := stage_with(facts[SFT_WEIGHTS], Path(run.config.saved("sft.cache")))):

@@ -34,8 +34,8 @@ class ByDatabaseStream:
     def state_dict(self) -> dict[str, Any]:
         return dict(self._identity)
 
-    def load_state_dict(self, state: dict[str, Any]) -> None:
-        check_identity(state, self._identity)
+    def load_state_dict(self, state: dict[str, Any]) -> bool:
+        return check_identity(state, self._identity)
 
     def _shuffled(self, epoch: int) -> list[SqlTask]:
         """The portions of each database are spread evenly over the epoch, so that neighbours are about different ones.

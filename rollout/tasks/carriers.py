@@ -33,13 +33,15 @@ DropReason = Literal[
     "prompt too long",
     "trace not exact",
     "trace too long",
+    "trained on",
 ]
 """database unreadable: the primary instance cannot be read, so no schema can be shown. episode fails: the worked
 episode of an agent ends without an answer. gold order-dependent: the rows
 of the gold depend on the scan order, or the budget was too small to find out, and the reward does not score such golds.
 gold unscorable: the gold could not be executed because another instance is unreadable or the executor was lost twice.
 The query itself is never the cause. gold disagrees: its result is not the known answer of its task. gold missing: a
-held-out row of messages has nothing to score an answer with."""
+held-out row of messages has nothing to score an answer with. trained on: a held-out question that the run trains on,
+or may have trained on."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)

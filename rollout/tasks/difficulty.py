@@ -111,18 +111,22 @@ class DifficultyStream:
             "tried": {self._tasks[place].id: asdict(tried) for place, tried in self._tried.items()},
         }
 
-    def load_state_dict(self, state: dict[str, Any]) -> None:
-        check_identity(state, self._identity)
+    def load_state_dict(self, state: dict[str, Any]) -> bool:
+        has_same_tasks = check_identity(state, self._identity)
         saved = state_as(_State, state)
         strange = [task for task in (*(task for _, task in saved.open), *saved.tried) if task not in self._places]
-        if strange:
+        if strange and has_same_tasks:
             raise StreamDamaged(f"it names {strange[0]!r}, which is not a task")
         self._next = saved.next
-        self._open = {position: self._places[task] for position, task in saved.open}
-        self._tried = {self._places[task]: tried for task, tried in saved.tried.items()}
+        self._open = {position: self._places[task] for position, task in saved.open if task in self._places}
+        self._tried = {self._places[task]: tried for task, tried in saved.tried.items() if task in self._places}
         self._unseen[:] = True
         for place in self._tried:
             self._weigh(place)
+        for position, _ in saved.open:
+            if position not in self._open:  # its question is gone
+                self._open[position] = self._draw(position)
+        return has_same_tasks
 
     def _weigh(self, place: int) -> None:
         chance = chance_to_teach(self._tried[place].pass_rate(self._config.prior), self._group_size)

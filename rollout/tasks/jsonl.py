@@ -28,7 +28,6 @@ from rollout.tasks.carriers import NEW, DatabasesMissing, DataError, Dropped, Ta
 from rollout.tasks.earlier_grown import add_lost_sources
 from rollout.tasks.heldout import hold_out, hold_out_share
 from rollout.tasks.messages import MESSAGE_FIELDS, MessageRow, read_message_row
-from rollout.tasks.missing_folders import NO_FILE, stays_missing
 from rollout.tasks.records import Loaded, Record, evenly_spaced, with_databases
 from rollout.tasks.unlabelled import allows_unlabelled
 
@@ -223,10 +222,10 @@ def read_tasks(
         needs_gold = not unlabelled and (expected is None or expected.outcome == "sql")
         golds, answer = _golds_and_answer(record) if needs_gold else ((), None)
         db_id, databases = _databases(config, file, record, list_instances)
-        missing = [path for path in databases if not is_there(path) or stays_missing(task_id, path)]
+        missing = [path for path in databases if not is_there(path)]
         if missing or not databases:
             path = missing[0] if missing else f"{config.databases}/{db_id}/{db_id}.sqlite"
-            dropped.append(Dropped(id=task_id, reason="database missing", detail=f"{record.where}{NO_FILE}{path}"))
+            dropped.append(Dropped(id=task_id, reason="database missing", detail=f"{record.where}: no file {path}"))
             continue
         tasks[task_id] = SqlTask(
             id=task_id,

@@ -137,10 +137,10 @@ class MixedStream:
             "sources": {name: stream.state_dict() for name, stream in self._streams.items()},
         }
 
-    def load_state_dict(self, state: dict[str, Any]) -> None:
+    def load_state_dict(self, state: dict[str, Any]) -> bool:
         saved = state_as(_State, state)
         if saved.weights != self._weights or saved.sources.keys() != self._streams.keys():
             was = " ".join(f"data.{name}.weight={weight:g}" for name, weight in saved.weights.items())
             raise StreamMismatch(f"the checkpoint was made with a mix of {was}: set the same, or start a new run")
-        for name, stream in self._streams.items():
-            stream.load_state_dict(saved.sources[name])
+        has_same_tasks = [stream.load_state_dict(saved.sources[name]) for name, stream in self._streams.items()]
+        return all(has_same_tasks)

@@ -19,7 +19,7 @@ from rollout.tasks.carriers import DataError
 
 
 class StreamMismatch(QuorumError):
-    """A saved stream belongs to other questions, another seed or another sampler."""
+    """A saved stream belongs to another seed, sampler or mix."""
 
 
 class StreamDamaged(QuorumError):
@@ -28,7 +28,7 @@ class StreamDamaged(QuorumError):
 
 @dataclass(frozen=True, slots=True)
 class StreamIdentity:
-    """The facts that a saved stream must share with the current one."""
+    """What decides the order of a stream."""
 
     fingerprint: str
     tasks: int
@@ -58,9 +58,9 @@ class Stream(Protocol):
     def state_dict(self) -> dict[str, Any]:
         """The state as JSON values."""
 
-    def load_state_dict(self, state: dict[str, Any]) -> None:
-        """Raises StreamMismatch for the state of other questions, another seed or another sampler, and
-        StreamDamaged.
+    def load_state_dict(self, state: dict[str, Any]) -> bool:
+        """Returns whether the state is that of the same questions. If not, the stream goes on over its own, and keeps
+        what it knows of those. Raises StreamMismatch for another seed or sampler, and StreamDamaged.
         """
 
 
@@ -104,8 +104,8 @@ class TaskStream:
     def state_dict(self) -> dict[str, Any]:
         return dict(self._identity)
 
-    def load_state_dict(self, state: dict[str, Any]) -> None:
-        check_identity(state, self._identity)
+    def load_state_dict(self, state: dict[str, Any]) -> bool:
+        return check_identity(state, self._identity)
 
 
 def stream_identity(tasks: Sequence[SqlTask], seed: int, sampler: str) -> dict[str, Any]:
@@ -129,16 +129,12 @@ def state_as(kind: type[T], state: dict[str, Any]) -> T:
         raise StreamDamaged(first_line(error, otherwise="it holds something else")) from error
 
 
-def check_identity(state: dict[str, Any], identity: dict[str, Any]) -> None:
-    """Raises StreamMismatch with the difference, and StreamDamaged."""
+def check_identity(state: dict[str, Any], identity: dict[str, Any]) -> bool:
+    """Returns whether both have the same questions. Raises StreamMismatch with the difference, and StreamDamaged."""
     saved = state_as(StreamIdentity, state)
-    if saved.fingerprint != identity["fingerprint"]:
-        raise StreamMismatch(
-            f"the checkpoint was made with other tasks than the {identity['tasks']} loaded now: use the same data and "
-            "limits, or start a new run"
-        )
     for name, setting, was in (("seed", "seed", saved.seed), ("sampler", "algo.sampler.type", saved.sampler)):
         if was != identity[name]:
             raise StreamMismatch(
                 f"the checkpoint was made with {setting}={was}, this run has {setting}={identity[name]}"
             )
+    return bool(saved.fingerprint == identity["fingerprint"])

@@ -30,7 +30,7 @@ from records.sinks.console import RunConsole
 from records.sinks.wandb_sink import WandbSink
 from records.states import shown
 from rewards.combine import Combiner
-from rewards.functions.arguments import TrainingState, list_columns
+from rewards.functions.arguments import list_columns
 from rewards.sql.executor import ExecutorPool
 from rollout.episodes import Episodes
 from trainer.checks.notice_watch import NoticeWatch
@@ -56,7 +56,6 @@ from trainer.pipeline.loop import StepOutcome
 from trainer.pipeline.producer import Produced
 from trainer.preemption import Preempted, Preemption
 from trainer.recording.step_metrics import MemoryWatch, ledger_row, outcome_metrics, reward_server_metrics
-from trainer.resuming.function_releases import list_function_releases
 from trainer.sft.record import link_policy
 from trainer.timing import StageClock, StepProfiler
 from trainer.workers.services import Services
@@ -95,7 +94,7 @@ class Training:
 
     def __post_init__(self) -> None:
         if self.resumed:
-            restore(self.data.stream, self.resumed, self.identity, self.data.prompts)
+            restore(self.data.stream, self.resumed)
         state = self.resumed.state if self.resumed else None
         self.done = self.saved = state.step if state else 0
         self.heldout = HeldoutHistory(self.folder.path)
@@ -172,15 +171,11 @@ class Training:
                         await self._checkpoint(self.done)
                     raise
 
-    def _tell_functions(self, state: TrainingState) -> None:
-        releases = list_function_releases(self.identity.facts)
-        self.services.rewards.set_training_state(replace(state, releases=releases))
-
     async def _run(self) -> None:
         if self.config.reward.functions:
             columns = list_columns(self.data.list_tasks())
             self._function_state = FunctionState(self.config, columns, len(self.data.stream), self.folder.metrics())
-            self._tell_functions(self._function_state.build(self.done))
+            self.services.rewards.set_training_state(self._function_state.build(self.done))
         if self.done and self.done == self.config.pipeline.steps:  # an earlier part ended after the last step
             if self.done not in self.heldout.steps:
                 await self._close_step(self.done, step_s=0.0)
@@ -337,7 +332,7 @@ class Training:
         self._notices.add(row)
         if self._function_state is not None:
             self._function_state.add(row)
-            self._tell_functions(self._function_state.build(step))
+            self.services.rewards.set_training_state(self._function_state.build(step))
 
     async def _checkpoint(self, step: int) -> None:
         async def write(folder: Path) -> None:

@@ -14,7 +14,7 @@ from rollout.tasks.by_database import ByDatabaseStream
 from rollout.tasks.check import check_prompts
 from rollout.tasks.records import evenly_spaced
 from trainer.plan.minutes import Tokens
-from trainer.prepared.by_scripts import choose_prepared
+from trainer.prepared.sample import choose_sample, has_many_scripts, take_sample
 from trainer.sft.order import portion_size, step_count
 from trainer.sft.share import divide_questions
 
@@ -40,7 +40,9 @@ def tree_size(prompts: Sequence[Ids]) -> int:
 
 def count_tokens(config: TrainConfig, tasks: TaskSet, tokenizer: ChatTokenizer) -> Tokens:
     """Raises DataError for data without a training question."""
-    tasks = choose_prepared(config, divide_questions(tasks, config))
+    tasks = divide_questions(tasks, config)
+    if has_many_scripts(tasks) and (sample := choose_sample(config, tasks)):
+        tasks = take_sample(tasks, sample, config.evaluation.tasks)
     renderer, sft = DialogRenderer(config.prompt.for_estimates(), tokenizer), config.sft
 
     def prompts_of(chosen: Sequence[SqlTask]) -> list[Ids]:

@@ -18,7 +18,6 @@ from rollout.prompt.cut import CutPrompt, cut_prompts
 from rollout.prompt.messages import TemplateUnfit
 from rollout.prompt.tokens import ControlTokenInData
 from rollout.tasks import Dropped, TaskSet
-from trainer.prepared.by_scripts import choose_prepared
 from trainer.prepared.sample import Sample, take_sample
 
 logger = logging.getLogger(__name__)
@@ -33,14 +32,12 @@ def defer_checks(config: TrainConfig, tasks: TaskSet, sample: Sample | None = No
     """The tasks that the start prepares: those of `sample`, or all. Says what is left for later."""
     if sample is None:
         return tasks
-    if sample.by_scripts:
-        chosen, when, is_limited = choose_prepared(config, tasks), "when GRPO draws them", True
-    else:
-        chosen, when = take_sample(tasks, sample, config.evaluation.tasks), "while GRPO runs"
-        is_limited = (sample.sft_rows or len(tasks.sft)) < len(tasks.sft)
+    chosen = take_sample(tasks, sample, config.evaluation.tasks)
+    is_limited = (sample.sft_rows or len(tasks.sft)) < len(tasks.sft)
     train, sft = chosen.train, chosen.sft
     if chosen.unchecked:
-        logger.info(f"{len(train):,} of {len(tasks.train):,} training questions are checked now, and the others {when}")
+        share = f"{len(train):,} of {len(tasks.train):,}"
+        logger.info(f"{share} training questions are checked now, and the others while GRPO runs")
     if config.sft.enabled and is_limited and len(sft) < len(tasks.sft):
         logger.info(f"SFT takes {len(sft):,} of {len(tasks.sft):,} questions, to suit its steps or its time limit")
     return chosen

@@ -49,12 +49,8 @@ class Sample:
 
     sft_rows: int | None
     """The most questions that SFT gets; None: all."""
-    by_scripts: bool = False
-    """True only in BY_SCRIPTS."""
-
-
-BY_SCRIPTS = Sample(None, by_scripts=True)
-"""The choice of trainer/prepared/by_scripts.py."""
+    training_rows: int | None = None
+    """The training questions of each source. None: as few as the start needs."""
 
 
 def choose_sample(config: TrainConfig, tasks: TaskSet, policy: Path | None = None) -> Sample | None:
@@ -77,10 +73,8 @@ def has_many_scripts(tasks: TaskSet) -> bool:
     return max(map(len, scripts)) > OPENED_AT_START
 
 
-def name_sample(sample: Sample | None, tasks: TaskSet) -> dict[str, Fact]:
+def name_sample(sample: Sample | None) -> dict[str, Fact]:
     """The facts from which `read_sample` gets this choice again."""
-    if sample == _infer_sample(tasks):
-        return {}
     if sample is None:
         value = _NO_SAMPLE
     else:
@@ -92,19 +86,21 @@ def select_sample_fact(facts: Facts) -> dict[str, Fact]:
     return {FACT: facts[FACT]} if FACT in facts else {}
 
 
-def read_sample(facts: Facts, tasks: TaskSet) -> Sample | None:
-    """For a run that has begun with these facts."""
+def read_sample(facts: Facts, tasks: TaskSet, *, otherwise: Sample | None) -> Sample | None:
+    """For a run that has begun with these facts. If they name no sample, it prepares all questions, unless these have
+    too many scripts. It then takes `otherwise`.
+    """
     if FACT not in facts:
-        return _infer_sample(tasks)
+        return otherwise if has_many_scripts(tasks) else None
     value = facts[FACT].value
     if value == _NO_SAMPLE:
         return None
     return Sample(None if value == _ALL else int(value))
 
 
-def _infer_sample(tasks: TaskSet) -> Sample | None:
-    """The choice of a run whose identity names none."""
-    return BY_SCRIPTS if has_many_scripts(tasks) else None
+def enlarge_sample(sample: Sample, tasks: TaskSet) -> Sample | None:
+    """As many questions as the start can soon check: all of them (None), unless they have too many scripts."""
+    return replace(sample, training_rows=OPENED_AT_START) if has_many_scripts(tasks) else None
 
 
 def _count_sft_rows(config: TrainConfig, policy: Path | None) -> int | None:
@@ -138,7 +134,8 @@ def take_sample(tasks: TaskSet, sample: Sample, evaluated: int | None) -> TaskSe
     by_source: defaultdict[str, list[SqlTask]] = defaultdict(list)
     for task in readable.tasks:
         by_source[task.source].append(task)
-    size = TRAINING_SAMPLE if all(task.needs_query for task in tasks.train) else FLOORS_SAMPLE
+    needed = TRAINING_SAMPLE if all(task.needs_query for task in tasks.train) else FLOORS_SAMPLE
+    size = sample.training_rows or needed
     sampled = {task.id for own in by_source.values() for task in evenly_spaced(own, size)}
     # With the sampled training tasks, whose gold queries GRPO may imitate in the form that SFT gives them.
     shown = sampled | {task.id for task in evenly_spaced(tasks.sft, sample.sft_rows)}

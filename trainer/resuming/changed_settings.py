@@ -5,6 +5,7 @@ None of these changes is refused. They are measured against the settings that ma
 
 import json
 from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any
 
@@ -19,18 +20,18 @@ from conf.schema.stages import EvaluationConfig, PipelineConfig
 from records.checkpoint import Checkpoint
 from records.comparable import SAMPLED, select_comparable
 from records.files import Json, read_rows
-from records.heldout import METRICS
+from records.heldout import HELDOUT, METRICS, read_evaluations
 from records.identity import Facts, name_contents
 from records.run_folder import CONFIG, read_config
 from records.segments import Segment, read_segments
 from trainer.learner.schedule import learning_rate
 from trainer.learner.spec import LEARNER, META, read_saved
-from trainer.resuming.saved_settings import WHEN_ABSENT
 
 STEPS, UPDATES, UPDATE_DTYPE = "pipeline.steps", "algo.updates_per_step", "learner.update_dtype"
 TASKS, CANDIDATES, CONTEXT = "evaluation.tasks", "evaluation.n", "rollout.engine.max_model_len"
 VALIDATION_SET = "the validation set's digest"
-"""It differs only if an earlier release read the same files in another way."""
+ANOTHER_SET = "another"
+"""Replaces that digest in the segments whose validation set cannot be made again."""
 OF_RATE = ("learner.learning_rate", "learner.schedule", "learner.warmup_steps")
 OF_GREEDY = (
     VALIDATION_SET,
@@ -55,26 +56,41 @@ _SECTIONS = {
 Settings = Mapping[str, Any]
 
 
-def extend_segments(
-    run: Path, resumed: Checkpoint, config: TrainConfig, *, saved_facts: Facts, facts: Facts, questions: int
-) -> list[Segment]:
+@dataclass(frozen=True, kw_only=True, slots=True)
+class Validation:
+    """The validation set with which a run is resumed."""
+
+    facts: Facts
+    """The run's identity, which has its digest."""
+    questions: int
+    """Its size."""
+    asked: Sequence[str]
+    """The ids of the questions that an evaluation asks."""
+    is_comparable: bool
+    """False if the earlier part of the run read or judged its questions under other rules."""
+
+
+def extend_segments(run: Path, resumed: Checkpoint, config: TrainConfig, validation: Validation) -> list[Segment]:
     """Returns the run's segments up to the checkpoint, and the one that begins there. Call it before config.yaml is
-    written again. The validation set has so many `questions`. Raises RecordsDamaged, CheckpointInvalid.
+    written again. Raises RecordsDamaged, CheckpointInvalid.
     """
     step = resumed.state.step
     values = config.model_dump(mode="json")
-    settings = _select_settings(values, facts, questions)
+    settings = _select_settings(values, validation)
     earlier = [segment for segment in read_segments(run) if segment.step < step]
     if not earlier:
         saved = read_config(run) if (run / CONFIG).is_file() else values
-        earlier = [Segment(settings=_select_settings(saved, {**facts, **saved_facts}, questions))]
+        earlier = [Segment(settings=_select_settings(saved, validation))]
+    is_same_size = earlier[-1].settings[TASKS] == settings[TASKS]
+    if not validation.is_comparable or (is_same_size and _has_asked_others(run, earlier[-1].step, step, validation)):
+        earlier = [replace(segment, settings=segment.settings | {VALIDATION_SET: ANOTHER_SET}) for segment in earlier]
 
     planned = earlier[-1].count_updates(steps=step, updates_per_step=earlier[-1].settings[UPDATES])
     greedy = {segment.series: segment.settings for segment in earlier}
     sampled = {segment.sampled_series: segment.settings for segment in earlier}
     latest = Segment(
         step=step,
-        # More were applied than planned if an earlier release has lowered algo.updates_per_step without a record.
+        # More were applied than planned if algo.updates_per_step was lowered in a run without segments.
         updates=max(planned, _count_applied(resumed)),
         series=_number_series(greedy, settings, OF_GREEDY),
         sampled_series=_number_series(sampled, settings, OF_SAMPLED),
@@ -96,12 +112,19 @@ def report_changes(run: Path, resumed: Checkpoint, before: Segment, now: Segment
             report("settings_changed", subject, sentence)
 
 
-def _select_settings(config: Json, facts: Facts, questions: int) -> dict[str, Any]:
+def _has_asked_others(run: Path, after: int, until: int, validation: Validation) -> bool:
+    """Whether an evaluation of the segment between these steps asked a question that is no longer asked."""
+    first = after + 1 if after else 0  # the evaluation before training belongs to the first segment
+    evaluations = [row for row in read_evaluations(run / HELDOUT) if first <= row.step <= until]
+    return any(row.verdicts.keys() - set(validation.asked) for row in evaluations)
+
+
+def _select_settings(config: Json, validation: Validation) -> dict[str, Any]:
     """Returns the values that take effect, so that another way to write the same is no change."""
     defaults = {name: section().model_dump(mode="json") for name, section in _SECTIONS.items()}
-    values = dict(flat(defaults)) | WHEN_ABSENT | dict(flat(config))
-    values[VALIDATION_SET] = facts[name_contents("held-out")].value
-    values[TASKS] = min(questions, values[TASKS] or questions)
+    values = dict(flat(defaults)) | dict(flat(config))
+    values[VALIDATION_SET] = validation.facts[name_contents("held-out")].value
+    values[TASKS] = min(validation.questions, values[TASKS] or validation.questions)
     values["evaluation.instances"] = values["evaluation.instances"] or values["reward.execution.instances"]
     if values.get("environment.type", "none") == "none":  # only an episode can fill the context
         values[CONTEXT] = None

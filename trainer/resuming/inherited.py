@@ -18,10 +18,9 @@ from conf.schema.root import TrainConfig
 from conf.schema.stages import SftConfig
 from records.checkpoint import POLICY
 from records.files import RecordsDamaged, RecordsNotWritten
-from records.identity import Fact, Facts
+from records.identity import Fact, Facts, read_identity
 from trainer.prepared.sample import select_sample_fact
 from trainer.prepared.searchable import FOUND_QUERIES
-from trainer.resuming.saved_run import read_identity
 
 FILE = "inherited.json"
 FACT = "the SFT settings by which the questions are prepared"

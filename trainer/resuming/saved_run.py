@@ -2,29 +2,35 @@
 
 Some inputs and settings give token ids, task positions, adapters, optimizer state and rows their meaning
 (records/identity.py, and the settings of the learner's state). If one of them differs, the run is refused and the
-difference is named. For a checkpoint without an identity, only the seed, the sampler and the learner's settings can be
-checked: `Saved.whole` is False.
+difference is named. The data cannot be checked against an outdated identity. For a checkpoint without an identity, only
+the seed, the sampler and the learner's settings can be checked.
 """
 
 import logging
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from pathlib import Path
 
-from pydantic import TypeAdapter, ValidationError
+from pydantic import ValidationError
 
 from conf.errors import QuorumError, first_line
 from conf.events import report
 from conf.schema.learner import LearnerConfig
 from conf.schema.root import TrainConfig
-from records.checkpoint import Checkpoint, damaged, read_as
-from records.files import RecordsDamaged
-from records.identity import FILE, READERS, SFT_WEIGHTS, Fact, Facts, Identity, differences, setting_fact
+from records.checkpoint import Checkpoint, damaged
+from records.identity import (
+    DATA_FACTS,
+    FILE,
+    SFT_WEIGHTS,
+    Fact,
+    Facts,
+    Identity,
+    differences,
+    parse_identity,
+    read_identity,
+    setting_fact,
+)
 from records.run_folder import has_rows
-from rollout.tasks import TaskSet
 from trainer.learner.spec import LEARNER, META, read_saved
-from trainer.resuming.answer_rounding import infer_rounding_fact
-from trainer.resuming.earlier_readers import find_newer_file, find_reread
-from trainer.resuming.function_releases import infer_function_facts
 
 logger = logging.getLogger(__name__)
 
@@ -41,39 +47,26 @@ class Saved:
     facts: dict[str, Fact]
     whole: bool
     """Whether an identity was saved."""
-    read_earlier: tuple[Path, float] | None = None
-    """If earlier readers made its tasks: the run's folder, and the time at which its identity was written."""
+    outdated: bool
+    """Whether its digests of the data are missing, or were made under other rules."""
 
-    def check_inputs(self, now: Identity, tasks: TaskSet, config: TrainConfig) -> Identity:
-        """Like `check`, but unchanged files that an earlier release read differently are only reported. Returns `now`
-        with those facts in `reread`. Raises ResumeRefused, RecordsDamaged.
-        """
-        if self.read_earlier is not None:
-            run, since = self.read_earlier
-            now = replace(now, reread=find_reread(self.facts, now.facts, tasks, config.data, run))
-            if newer := find_newer_file(config.data, now.reread, since):
-                raise ResumeRefused(
-                    f"{newer} was written after the run began, and its tasks differ: give back the file that the run "
-                    "began with, with its time of modification (cp -p, touch -d), or start another run under another "
-                    "run.name"
-                )
-        self.check(self._omit_reread(now), config.learner)
-        if now.reread:
-            why = (
-                f"an earlier release began {self.where}, and its data is now read differently (docs/upgrading.md): the "
-                f"run goes on with today's reading of {', and of '.join(now.reread)}"
-            )
-            report("identity_unchecked", str(self.where), why)
-        return now
-
-    def _omit_reread(self, now: Identity) -> dict[str, Fact]:
-        same = {name for name, fact in self.facts.items() if now.reread.get(name) == fact.value}
-        return {name: fact for name, fact in now.facts.items() if name not in same}
+    def report_unchecked(self) -> None:
+        """Says what the checks could not cover."""
+        if not self.outdated:
+            return
+        if self.whole:
+            cause = "read its data under other rules, so it could not be checked that they are the same"
+        else:
+            cause = "has no identity, so it could not be checked that model, adapters, prompt and data are the same"
+        effect = "the run goes on over its questions as they are read today, with a new series of evaluations"
+        report("identity_unchecked", str(self.where), f"{self.where} {cause}: {effect}")
 
     def check(self, now: Facts, learner: LearnerConfig) -> None:
         """Raises ResumeRefused when a fact that both have differs."""
         shape = _learner_facts(learner.zero_stage, learner.ranks, learner.lora.rank)
-        found = differences(self.facts, {**now, **shape})
+        unchecked = DATA_FACTS if self.outdated else ()
+        compared = {name: fact for name, fact in self.facts.items() if name not in unchecked}
+        found = differences(compared, {**now, **shape})
         if found:
             kept = f"{self.where} is as it was: undo this to go on from it, or start another run under another run.name"
             raise ResumeRefused("\n".join([*found, kept]))
@@ -82,7 +75,7 @@ class Saved:
         """Like `check`, after the SFT stage may have run again. If its weights differ, this is only reported when the
         checkpoint has all trained weights. Raises ResumeRefused.
         """
-        facts = self._omit_reread(now)
+        facts = dict(now.facts)
         warm, was = facts.get(SFT_WEIGHTS), self.facts.get(SFT_WEIGHTS)
         if not config.learner.lora.rank and warm and was and warm.value != was.value:
             del facts[SFT_WEIGHTS]
@@ -122,30 +115,23 @@ def saved(run: Path, checkpoint: Checkpoint | None) -> Saved | None:
     if checkpoint is None:
         if not has_rows(run):
             return None
-        kept = read_identity(run)
-        if kept is None:
-            return Saved(where=run, facts=infer_rounding_fact(None), whole=False)
-        facts = kept.facts | infer_function_facts(kept, run) | infer_rounding_fact(kept)
-        return Saved(where=run, facts=facts, whole=True, read_earlier=_date_reading(kept, run, run / FILE))
+        where, identity, learner = run, read_identity(run), {}
+    else:
+        where, identity, learner = checkpoint.folder, _read_checkpoint_identity(checkpoint), _learner_of(checkpoint)
+    if identity is None:
+        known = _without_identity(checkpoint) if checkpoint else {}
+        return Saved(where=where, facts=known | learner, whole=False, outdated=True)
+    return Saved(where=where, facts=identity.facts | learner, whole=True, outdated=identity.outdated)
+
+
+def _read_checkpoint_identity(checkpoint: Checkpoint) -> Identity | None:
     file = checkpoint.folder / FILE
-    kept = read_as(Identity, file, checkpoint.folder) if file.is_file() else None
-    facts = kept.facts if kept else _without_identity(checkpoint)
-    if kept and infer_function_facts(kept, run):
-        # A resume that ended before its first checkpoint has rewritten the run's own identity and settings.
-        facts = facts | infer_function_facts(read_identity(run) or kept, run)
-    return Saved(
-        where=checkpoint.folder,
-        facts=facts | infer_rounding_fact(kept) | _learner_of(checkpoint),
-        whole=kept is not None,
-        read_earlier=_date_reading(kept, run, file) if kept else None,
-    )
-
-
-def _date_reading(kept: Identity, run: Path, file: Path) -> tuple[Path, float] | None:
-    """The run's own identity is older than a checkpoint's, until the run is resumed."""
-    if kept.readers >= READERS:
+    if not file.is_file():
         return None
-    return run, min(one.stat().st_mtime for one in (file, run / FILE) if one.is_file())
+    try:
+        return parse_identity(file.read_bytes())
+    except (OSError, ValidationError) as error:
+        raise damaged(file, checkpoint.folder, first_line(error, otherwise="it cannot be read")) from error
 
 
 def _learner_of(checkpoint: Checkpoint) -> dict[str, Fact]:
@@ -160,18 +146,6 @@ def _learner_facts(zero_stage: int, ranks: int, lora_rank: int) -> dict[str, Fac
     if zero_stage > 0:  # each rank keeps its own share
         facts["learner.ranks"] = ranks
     return {name: setting_fact(name, value) for name, value in facts.items()}
-
-
-def read_identity(run: Path) -> Identity | None:
-    """The identity in a run's folder, if it has one. Raises RecordsDamaged."""
-    file = run / FILE
-    if not file.is_file():
-        return None
-    try:
-        return TypeAdapter(Identity).validate_json(file.read_bytes(), strict=True)
-    except (OSError, ValidationError) as error:
-        reason = first_line(error, otherwise="it cannot be read")
-        raise RecordsDamaged(f"{file} is damaged ({reason}): remove it to go on unchecked") from error
 
 
 def _without_identity(checkpoint: Checkpoint) -> dict[str, Fact]:

@@ -13,11 +13,11 @@ from pathlib import Path
 from pydantic import TypeAdapter, ValidationError
 
 from conf.errors import first_line
-from conf.reading import current_reading
+from conf.migration import IDENTITY_FORMAT
 from conf.schema.root import TrainConfig
 from records.digests import weights_digest
 from records.files import RecordsDamaged, write_atomically
-from records.identity import Fact, Facts, Identity, differences
+from records.identity import DATA_FACTS, Fact, Facts, Identity, differences, parse_identity
 from records.stage_marks import BEGUN, CONTINUED, unfinished
 from rollout.tasks import TaskSet
 from trainer.sft.cache import find_stage_name, stages
@@ -37,7 +37,7 @@ class BegunStage:
 
     def write(self, run: Path) -> None:
         """Writes sft_stage.json by rename."""
-        write_atomically(run / FILE, json.dumps(asdict(self) | {"reading": current_reading()}, indent=1) + "\n")
+        write_atomically(run / FILE, json.dumps(asdict(self) | {"format": IDENTITY_FORMAT}, indent=1) + "\n")
 
 
 def stage_name(config: TrainConfig, tasks: TaskSet, run: Path, facts: Facts) -> tuple[str, bool]:
@@ -60,14 +60,11 @@ def stage_name(config: TrainConfig, tasks: TaskSet, run: Path, facts: Facts) -> 
 
 def read_begun_facts(config: TrainConfig, now: Identity) -> Facts | None:
     """The facts with which a resumed run began its stage, unless they differ from `now`. Raises RecordsDamaged."""
-    begun = read_stage_facts(config)
-    return None if begun is None or differences(begun, now.facts) else begun
-
-
-def read_stage_facts(config: TrainConfig) -> Facts | None:
-    """The facts with which a resumed run began its stage, if it did. Raises RecordsDamaged."""
     file = Path(config.run.dir, config.run.name, FILE)
-    return _read_stage(file).facts if config.resume == "auto" and file.is_file() else None
+    if config.resume != "auto" or not file.is_file():
+        return None
+    begun = _read_stage(file).facts
+    return None if differences(begun, now.facts) else begun
 
 
 def _recorded_name(run: Path, facts: Facts, tasks: TaskSet) -> str | None:
@@ -80,10 +77,14 @@ def _recorded_name(run: Path, facts: Facts, tasks: TaskSet) -> str | None:
 
 def _read_stage(file: Path) -> BegunStage:
     try:
-        return TypeAdapter(BegunStage).validate_json(file.read_bytes(), strict=True)
+        text = file.read_bytes()
+        name = TypeAdapter(BegunStage).validate_json(text, strict=True).name
+        identity = parse_identity(text)
     except (OSError, ValidationError) as error:
         reason = first_line(error, otherwise="it cannot be read")
         raise RecordsDamaged(f"{file} is damaged ({reason}): remove it to go on without it") from error
+    unchecked = DATA_FACTS if identity.outdated else ()
+    return BegunStage(name=name, facts={key: fact for key, fact in identity.facts.items() if key not in unchecked})
 
 
 def stage_with(weights: Fact, cache: Path) -> Path | None:

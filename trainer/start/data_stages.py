@@ -13,7 +13,7 @@ from rollout.tasks import TaskSet
 from trainer.data import PreparedData, check_heldout, checked, rendered
 from trainer.prepared.searchable import can_search
 from trainer.resuming.inherited import find_inheritance, take_found_queries
-from trainer.resuming.left_out import omit_mended
+from trainer.resuming.trained_questions import omit_trained_questions
 from trainer.search.stage import with_found_queries
 from trainer.sft.begun import read_begun_facts
 from trainer.start.session import Session
@@ -31,7 +31,7 @@ def check_data(settled: Settled, session: Session) -> TaskSet:
     if inheritance is not None and teaching.sft.enabled:
         logger.info(f"there is no SFT stage, but the questions are prepared as in the run of {inheritance}")
     with session.console.stage("checking the data"), session.clock.stage("check"):
-        tasks = checked(teaching, inputs.tasks, inputs.sample)
+        tasks = checked(teaching, omit_trained_questions(inputs.tasks, inputs.pinned), inputs.sample)
     session.record.leave_out(tasks.dropped[len(inputs.tasks.dropped) :])
     if tasks.train:  # rows of messages without golds are only imitated
         check_heldout(config.evaluation, tasks.heldout)
@@ -64,9 +64,6 @@ def render_prompts(settled: Settled, tasks: TaskSet, policy: Path | None, sessio
         policy = resumed.policy
     with session.console.stage("rendering the prompts"), session.clock.stage("render"):
         data = rendered(teaching, tasks, policy)
-        if resumed is not None and not settled.inputs.identity.reread:  # with that, a run takes today's reading
-            if earlier := omit_mended(tasks, data, session.folder.dropped(), resumed):
-                data = rendered(teaching, earlier, policy)
     session.record.leave_out(data.dropped[len(tasks.dropped) :])
     session.record.say_what_is_cut(data)
     if data.floors is not None:

@@ -11,13 +11,14 @@ from conf.schema.root import TrainConfig
 from records.identity import Identity
 from records.segments import Segment
 from rollout.tasks import TaskSet
+from rollout.tasks.records import evenly_spaced
 from trainer.data import PreparedData, restore
 from trainer.evaluation.evaluate import evaluation_reward
 from trainer.evaluation.known_questions import build_lookup
 from trainer.grpo.training import Training
 from trainer.plan.memory_advice import add_memory_advice
 from trainer.prepared.late import LateCheck
-from trainer.resuming.changed_settings import extend_segments, report_changes
+from trainer.resuming.changed_settings import Validation, extend_segments, report_changes
 from trainer.start.inputs import with_sft
 from trainer.start.launcher import Launcher
 from trainer.start.recovery import Recovery
@@ -85,11 +86,13 @@ def _check_resumed(
     if resumed is None:
         return ()
     report("resumed", f"run {config.run.name}", f"resuming after step {resumed.state.step}")
-    # On a copy: each training restores its own.
-    restore(deepcopy(data.stream), resumed, identity, data.prompts)
-    saved_facts = before.facts if before else {}
-    segments = extend_segments(
-        path, resumed, config, saved_facts=saved_facts, facts=identity.facts, questions=questions
-    )
+    has_same_tasks = restore(deepcopy(data.stream), resumed)  # on a copy, since each training restores its own
+    is_outdated = before is not None and before.outdated
+    if not has_same_tasks and not is_outdated:
+        why = f"the check of the data leaves out other training questions than before step {resumed.state.step}"
+        report("settings_changed", "questions", f"{why}: the run goes on over the {len(data.stream):,} that it keeps")
+    asked = [prompt.task.id for prompt in evenly_spaced(data.heldout, config.evaluation.tasks)]
+    validation = Validation(facts=identity.facts, questions=questions, asked=asked, is_comparable=not is_outdated)
+    segments = extend_segments(path, resumed, config, validation)
     report_changes(path, resumed, *segments[-2:])
     return segments

@@ -10,7 +10,6 @@ from dataclasses import dataclass, field, replace
 from functools import partial
 from pathlib import Path
 
-from conf.events import report
 from conf.installation import check_engines
 from conf.paths import split_checkpoint
 from conf.prompt_limits import LONG_PROMPT, USUAL_PROMPT
@@ -50,21 +49,14 @@ from trainer.plan.machine import check_data_memory, check_disk_early, check_gpu,
 from trainer.plan.movable import warn_of_stuck_weights
 from trainer.prepared.cache import reuse_whole
 from trainer.prepared.sample import SELECTOR_STEPS, Sample, choose_sample, name_sample, read_sample, sample_for_selector
-from trainer.resuming.answer_rounding import pin_rounding
-from trainer.resuming.function_releases import select_function_facts
 from trainer.resuming.inherited import read_inheritance, select_inherited
-from trainer.resuming.left_out import load_as_begun
 from trainer.resuming.model_commit import find_begun_folder, find_commit
 from trainer.resuming.saved_run import Saved
+from trainer.resuming.trained_questions import find_trained_questions
 from trainer.sft.begun import read_begun_facts
 from trainer.sft.cache import check_writable, may_hold
 
 logger = logging.getLogger(__name__)
-
-UNCHECKED = (
-    "{where} was written before runs kept what they are made from: whether model, adapters, prompt and data are the "
-    "same could not be checked"
-)
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -89,8 +81,7 @@ def load_inputs(config: TrainConfig, before: Saved | None) -> Inputs:
     another one. Nothing is downloaded before the data and the machine are found.
     """
     check_data_memory(config)
-    load = partial(load_tasks, config.data, transcripts_suffice=True, unlabelled=config.algo.teacher is not None)
-    tasks = load_as_begun(load, config, before)
+    tasks = load_tasks(config.data, transcripts_suffice=True, unlabelled=config.algo.teacher is not None)
     if config.rollout.lengths is not None:
         read_lengths(Path(config.rollout.lengths))
     _check_machine(config)
@@ -100,7 +91,6 @@ def load_inputs(config: TrainConfig, before: Saved | None) -> Inputs:
         warn_of_random_base(config)
     began = time.monotonic()
     saved = before.facts if before else {}
-    tasks, rounding = pin_rounding(tasks, saved)
     policy, commit = None, {}
     if config.model.type == "pretrained":
         policy = find_begun_folder(config.model, saved)
@@ -109,17 +99,16 @@ def load_inputs(config: TrainConfig, before: Saved | None) -> Inputs:
     tasks = set_unanswerable_aside(config, tasks)  # first, since `with_sft` makes the saved identity without them
     identity = identity_of(config, tasks, policy)
     begun = saved if before else read_begun_facts(config, identity)
-    sample = choose_sample(config, tasks, policy) if begun is None else read_sample(begun, tasks)
     inherited = read_inheritance(config) if begun is None else begun
-    if inherited and sample is not None:
-        sample = read_sample(inherited, tasks)
-    pinned = commit | rounding | select_function_facts(saved) | select_inherited(inherited)
-    pinned |= name_sample(sample, tasks)
-    identity = _add_facts(identity, pinned)
+    sample = choose_sample(config, tasks, policy)
+    if begun is not None or (inherited and sample is not None):
+        sample = read_sample(inherited, tasks, otherwise=sample)
+    pinned = commit | select_inherited(inherited) | name_sample(sample)
     if before is not None:
-        identity = before.check_inputs(identity, tasks, config)
-        if not before.whole:
-            report("identity_unchecked", str(before.where), UNCHECKED.format(where=before.where))
+        before.check(_add_facts(identity, pinned).facts, config.learner)
+        before.report_unchecked()
+        pinned |= find_trained_questions(config, tasks, saved, identity.facts)
+    identity = _add_facts(identity, pinned)
     policy = policy and _for_workers(config, policy)
     return Inputs(
         tasks=tasks,
@@ -219,7 +208,7 @@ def with_selector(
         tasks: Sequence[SqlTask] = list({task.id: task for task in (*inputs.tasks.train, *inputs.tasks.sft)}.values())
         seed = config.sft.seed or 0  # all seeds of GRPO share one selector
         steps = STEPS
-        if inputs.sample is not None and not inputs.sample.by_scripts:
+        if inputs.sample is not None:
             tasks, steps = sample_for_selector(tasks), SELECTOR_STEPS
 
         def learn() -> str:
@@ -267,8 +256,7 @@ def with_sft(config: TrainConfig, inputs: Inputs, policy: Path | None, before: S
     """The identity of a run with the SFT stage's policy, from its files as they are now. `policy` is the folder from
     which GRPO starts. If it is gone (None), the run keeps what `before` knows of it.
     """
-    found = replace(identity_of(config, inputs.tasks, inputs.policy), reread=inputs.identity.reread)
-    found = _add_facts(found, inputs.pinned)
+    found = _add_facts(identity_of(config, inputs.tasks, inputs.policy), inputs.pinned)
     if not config.sft.enabled:
         return found
     if policy is not None:

@@ -42,14 +42,26 @@ def test_resume_continues_exactly_even_across_epochs():
     assert take(resumed, 11, 19) == whole[11:]
 
 
+def test_a_sampler_keeps_what_it_knows_of_the_questions_that_remain():
+    questions = tasks(4)
+    first = build_stream(DifficultySampler(), questions, seed=5, group_size=4)
+    solved, gone, waiting = (first.task_at(position) for position in range(3))
+    first.record(0, [True] * 4)
+    remaining = [task for task in questions if task is not gone]
+    resumed = build_stream(DifficultySampler(), remaining, seed=5, group_size=4)
+    assert not resumed.load_state_dict(json.loads(json.dumps(first.state_dict())))
+    assert resumed.pass_rate(solved.id) == first.pass_rate(solved.id) > 0.5
+    assert resumed.task_at(2) is waiting
+    assert resumed.task_at(1) in [task for task in remaining if task is not waiting]
+
+
 @pytest.mark.parametrize("sampler", [UniformSampler(), DifficultySampler(), ByDatabaseSampler()])
 def test_a_foreign_checkpoint_is_refused(sampler):
     def stream(count, seed):
         return build_stream(sampler, tasks(count), seed=seed, group_size=4)
 
     state = stream(7, 5).state_dict()
-    with pytest.raises(StreamMismatch, match="other tasks than the 8"):
-        stream(8, 5).load_state_dict(state)
+    assert (stream(7, 5).load_state_dict(state), stream(8, 5).load_state_dict(state)) == (True, False)
     with pytest.raises(StreamMismatch, match="seed=5, this run has seed=6"):
         stream(7, 6).load_state_dict(state)
     with pytest.raises(StreamMismatch, match=r"algo.sampler.type=other, this run has algo.sampler.type="):

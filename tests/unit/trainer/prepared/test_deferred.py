@@ -17,7 +17,7 @@ from rollout.linking.mentions import Mentions
 from rollout.tasks import load_tasks
 from trainer.data import checked, rendered
 from trainer.prepared.late import LateCheck
-from trainer.prepared.sample import BY_SCRIPTS, Sample, choose_sample, name_sample, read_sample
+from trainer.prepared.sample import Sample, choose_sample, name_sample, read_sample
 from trainer.prepared.searchable import list_open_tasks
 from trainer.recording.run_record import RunRecord
 from trainer.sft.base_model import train_tokenizer
@@ -46,24 +46,20 @@ def settings(tmp_path, monkeypatch):
 
 @pytest.fixture(autouse=True)
 def small_limits(monkeypatch):
-    for name in ("by_scripts.OPENED_AT_START", "sample.OPENED_AT_START", "sample.TRAINING_SAMPLE"):
+    for name in ("sample.OPENED_AT_START", "sample.TRAINING_SAMPLE"):
         monkeypatch.setattr(f"trainer.prepared.{name}", 3)
     monkeypatch.setattr("trainer.prepared.preparer.FITTING_IN_A_ROW", 1)
 
 
-EITHER_RULE = pytest.mark.parametrize("sample", [Sample(4), BY_SCRIPTS], ids=["new", "begun earlier"])
-
-
-@EITHER_RULE
 @pytest.mark.parametrize("language", ["sql", "short"])
-def test_a_drawn_row_is_prepared_as_the_start_would_have(language, sample, settings, tmp_path):
+def test_a_drawn_row_is_prepared_as_the_start_would_have(language, settings, tmp_path):
     imitation = ["algo.unsolved=gold", "sft.answers=plain", "sft.steps=1", "sft.batch_size=4"]
     config = load(TrainConfig, "train", [*settings, *imitation, f"prompt.language={language}"])
     tasks = load_tasks(config.data)
     usable = checked(config, tasks)
     train_tokenizer([task.gold_sqls[0] for task in tasks.train], 400, 512).save_pretrained(tmp_path)
     whole = rendered(config, usable, tmp_path)
-    late, resumed = (rendered(config, checked(config, tasks, sample), tmp_path) for _ in range(2))
+    late, resumed = (rendered(config, checked(config, tasks, Sample(4)), tmp_path) for _ in range(2))
     assert list(late.prompts) == ["0", "4", "8"]
 
     epoch = [late.prompt_at(position) for position in range(12)]
@@ -74,12 +70,11 @@ def test_a_drawn_row_is_prepared_as_the_start_would_have(language, sample, setti
     assert [resumed.prompt_at(position) for position in reversed(range(12))] == epoch[::-1]
 
 
-@EITHER_RULE
-def test_a_run_lists_the_drawn_rows_that_it_could_not_use(sample, settings, tmp_path):
+def test_a_run_lists_the_drawn_rows_that_it_could_not_use(settings, tmp_path):
     config = load(TrainConfig, "train", [*settings, f"run.dir={tmp_path}"])
     tasks = load_tasks(config.data)
     train_tokenizer([task.question for task in tasks.train], 400, 512).save_pretrained(tmp_path)
-    data = rendered(config, checked(config, tasks, sample), tmp_path)
+    data = rendered(config, checked(config, tasks, Sample(4)), tmp_path)
     with RunFolder(tmp_path / "quickstart", resume=False) as folder:
         record = RunRecord(config, folder, None)
         record.begin(tasks)
@@ -113,9 +108,8 @@ def test_every_new_run_with_many_scripts_takes_the_sample_unless_it_needs_all_qu
     choices = [(tasks, Sample(1600)), (few, None), (replace(few, heldout=tasks.train), Sample(1600)), (turns, None)]
     for given, expected in choices:
         assert choose_sample(config, given) == expected
-        assert read_sample(name_sample(expected, given), given) == expected
-    assert read_sample({}, tasks) == BY_SCRIPTS
-    assert name_sample(BY_SCRIPTS, tasks) == name_sample(None, few) == {}
+        assert read_sample(name_sample(expected), given, otherwise=Sample(7)) == expected
+    assert (read_sample({}, tasks, otherwise=Sample(7)), read_sample({}, few, otherwise=Sample(7))) == (Sample(7), None)
 
 
 def test_the_search_gets_unchecked_rows_unless_their_script_fails(settings, tmp_path):

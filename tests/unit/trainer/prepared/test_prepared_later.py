@@ -200,8 +200,8 @@ def test_a_begun_run_keeps_its_choice(project):
 
     (run := project.folder / "quickstart").mkdir()
     for chosen in (sample, ALL_FOR_SFT, None):
-        BegunStage(name="stage", facts=facts | name_sample(chosen, tasks)).write(run)
-        assert read_sample(read_begun_facts(config, Identity(facts=facts)), tasks) == chosen
+        BegunStage(name="stage", facts=facts | name_sample(chosen)).write(run)
+        assert read_sample(read_begun_facts(config, Identity(facts=facts)), tasks, otherwise=None) == chosen
 
 
 @pytest.fixture

@@ -12,7 +12,7 @@ from records.comparable import select_comparable
 from records.identity import Fact, name_contents
 from records.segments import count_total_updates, read_latest_segment, write_segments
 from tests.support.runs.saved_settings import begin, resumed
-from trainer.resuming.changed_settings import extend_segments, report_changes
+from trainer.resuming.changed_settings import Validation, extend_segments, report_changes
 
 QUICK = "experiment=quickstart"
 LINEAR = (QUICK, "learner.schedule=linear", "learner.learning_rate=0.008", "learner.warmup_steps=0", "pipeline.steps=8")
@@ -32,7 +32,8 @@ def resume(run: Path, *settings: str, step: int = 4, applied: int = 4) -> tuple[
     (folder / "learner/state.json").write_text(json.dumps(learner))
     checkpoint = Checkpoint(folder=folder, state=RunState(step=step, version=step, consumed=0, seed=0, wall_s=0.0))
     config, lines = resumed(*settings), []
-    segments = extend_segments(run, checkpoint, config, saved_facts=FACTS, facts=FACTS, questions=50)
+    validation = Validation(facts=FACTS, questions=50, asked=(), is_comparable=True)
+    segments = extend_segments(run, checkpoint, config, validation)
     with listening(Lines(lines.append)):
         report_changes(run, checkpoint, *segments[-2:])
     write_segments(run, segments)

@@ -4,14 +4,11 @@ started, everything else may change."""
 import asyncio
 import contextlib
 import json
-import os
 import re
 import shlex
 import shutil
 import sqlite3
-import zipfile
 from collections.abc import AsyncIterator, Callable
-from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
@@ -31,15 +28,12 @@ from records.files import RecordsDamaged
 from records.identity import FILE, _tokenizer_digest
 from records.run_folder import LedgerRow, read_summary
 from rollout.errors import ModelFolderMissing, WeightUpdateFailed
-from rollout.tasks import Dropped, TaskSet, load_tasks
+from rollout.tasks import Dropped, TaskSet
 from tests.support.models.peft_adapters import load_float32, use_cache, write_adapter
 from tests.support.models.tiny_qwen2 import tiny_qwen2
 from trainer.checks.retry import prepare_retry
 from trainer.command import TrainingCommand
 from trainer.data import PreparedData
-from trainer.prepared.gold_checks import check_tasks
-from trainer.resuming.earlier_readers import adapt_stream
-from trainer.resuming.function_releases import list_function_releases
 from trainer.resuming.saved_run import ResumeRefused, saved
 from trainer.run import run
 from trainer.sft.base_model import train_tokenizer
@@ -321,7 +315,7 @@ def test_a_checkpoint_without_an_identity_is_gone_on_from_unchecked_and_that_is_
     capsys.readouterr()
     with pytest.raises(TrainingReached):
         place.start("resume=auto", ADAPTERS, "prompt.max_tokens=200")
-    assert "was written before runs kept what they are made from" in " ".join(capsys.readouterr().out.split())
+    assert "has no identity, so it could not be checked" in " ".join(capsys.readouterr().out.split())
 
 
 def test_rows_before_the_first_checkpoint_are_not_thrown_away_for_another_run(place):
@@ -560,56 +554,6 @@ def test_a_damaged_identity_is_one_sentence(place):
         place.start("resume=auto", ADAPTERS)
 
 
-SHEET = f"id,question,evidence,database,sql\n1.0,which dog,n/a,dogs.sqlite,{GOLD}\n2.0,any dog,,dogs.sqlite,{GOLD}\n"
-
-
-def begin_as_earlier_release(place: Place, monkeypatch: pytest.MonkeyPatch, *more: str) -> tuple[str, ...]:
-    """A run on a sheet, whose readers kept ids such as 1.0 and n/a, and could not use the third gold. Its settings."""
-    shutil.rmtree(place.root / "runs")
-    (place.root / "train.csv").write_text(f"{SHEET}3.0,one dog,,dogs.sqlite,{GOLD} WHERE name = \u2018Rex\u2019\n")
-    settings = (f"data.train={place.root}/train.csv", *more)
-
-    def load_earlier(config: Any, **keywords: Any) -> TaskSet:
-        tasks = load_tasks(config, **keywords)
-        first, second, third = (replace(task, id=f"{task.id}.0") for task in tasks.train)
-        train = (replace(first, evidence="n/a"), second, replace(third, gold_sqls=("SELECT unknown FROM dog",)))
-        return replace(tasks, train=train, sft=train)
-
-    with monkeypatch.context() as earlier:
-        earlier.setattr("trainer.start.inputs.load_tasks", load_earlier)
-        earlier.setattr("records.identity.READERS", 0)
-        begin(place, *settings)
-    return settings
-
-
-@pytest.mark.parametrize("setting", ["algo.sampler.type=difficulty", "sft.enabled=true"])
-def test_a_run_of_an_earlier_release_goes_on_from_a_file_that_is_read_differently(place, monkeypatch, setting):
-    settings = begin_as_earlier_release(place, monkeypatch, setting)
-    (place.root / "heldout.jsonl").touch()  # its tasks are the same
-    for _ in range(2):  # the first time writes a new identity into the run's folder
-        with pytest.raises(TrainingReached):
-            place.start("resume=auto", *settings)
-    assert "its data is now read differently" in (place.run / "events.jsonl").read_text()
-
-
-def test_a_run_of_an_earlier_release_is_refused_if_its_file_was_changed(place, monkeypatch):
-    settings, file = begin_as_earlier_release(place, monkeypatch), place.root / "train.csv"
-    (place.run / "samples.jsonl").write_text(json.dumps({"step": 1, "task_id": "1.0", "question": "which dog"}) + "\n")
-    text, time = file.read_text(), file.stat().st_mtime
-    for changed in (SHEET, text.replace("2.0", "7.0"), text.replace("which dog", "which cat")):
-        file.write_text(changed)
-        os.utime(file, (time, time))
-        assert "give back the data that the run began with" in place.refused(*settings)
-    file.write_text(text.replace("n/a", "a hint"))
-    assert "train.csv was written after the run began" in place.refused(*settings)
-
-
-def test_a_run_of_this_release_is_refused_although_its_changed_file_is_old(place):
-    other_evidence(place)
-    os.utime(place.root / "train.jsonl", (0, 0))
-    assert "what the training tasks ask and take for right was" in place.refused(ADAPTERS)
-
-
 @pytest.fixture
 def prepared(place, monkeypatch) -> list[PreparedData]:
     """The data of each run that reaches its training."""
@@ -628,38 +572,6 @@ def prepared(place, monkeypatch) -> list[PreparedData]:
 
 def list_questions(data: PreparedData) -> tuple[list[str], list[str]]:
     return list(data.prompts), [prompt.task.id for prompt in data.heldout]
-
-
-def refuse_golds(tasks: Any, *rest: Any) -> Any:
-    unknown = [replace(task, gold_sqls=("SELECT unknown",)) if task.db_id == "exports" else task for task in tasks]
-    return check_tasks(unknown, *rest)
-
-
-@pytest.mark.parametrize(
-    ("database", "name", "earlier"),
-    [
-        ("exports", "rollout.tasks.jsonl.is_present", os.path.isfile),
-        ("exports.zip", "rollout.tasks.jsonl.engine_of", lambda path: "sqlite"),
-        ("exports", "trainer.data.check_tasks", refuse_golds),
-    ],
-)
-def test_a_run_goes_on_without_what_its_release_could_not_use(place, prepared, monkeypatch, database, name, earlier):
-    (place.root / "exports").mkdir()
-    (place.root / "exports" / "dog.csv").write_text("name\nRex\n")
-    with zipfile.ZipFile(place.root / "exports.zip", "w") as archive:
-        archive.writestr("dog.csv", "name\nRex\n")
-    place.write_tasks(*(question(number, database=("dogs.sqlite", database)[number % 2]) for number in range(20)))
-    settings = ("data.heldout=null", "data.heldout_share=0.4")
-    with monkeypatch.context() as earlier_release:
-        earlier_release.setattr(name, earlier)
-        begin(place, *settings, f"sft.cache={place.root}/earlier")
-    begin(place, *settings, "resume=auto")
-    begin(place, *settings, "resume=auto")
-    begin(place, *settings, "run.name=new")
-    first, second, third, new = map(list_questions, prepared)
-    assert first == second == third
-    assert (sum(map(len, first)), sum(map(len, new))) == (10, 20)
-    assert len((place.run / "dropped.jsonl").read_text().splitlines()) == 10
 
 
 def paste_retry(config: TrainConfig) -> TrainConfig:
@@ -686,13 +598,6 @@ def test_the_run_that_a_notice_of_damage_names_learns_the_same_from_the_same_que
     assert 1 < len(damaged.prompts) < 13
     assert damaged.golds.keys() == damaged.prompts.keys() >= {"q20"}
     assert [(list_questions(data), data.golds) for data in retries] == [(list_questions(damaged), damaged.golds)] * 4
-
-
-def test_what_a_sampler_learned_follows_the_ids_as_they_are_spelled_now():
-    saved = {"fingerprint": "a", "tasks": 2, "seed": 0, "open": [[4, "jsonl/1.0"]], "tried": {"jsonl/1.0": 7, "x": 8}}
-    fresh = {"fingerprint": "b", "tasks": 3, "seed": 5, "open": [], "tried": {}}
-    adapted = adapt_stream({"sources": {"jsonl": saved}}, {"sources": {"jsonl": fresh}}, ["jsonl/1"])
-    assert adapted["sources"]["jsonl"] == fresh | {"seed": 0, "open": [[4, "jsonl/1"]], "tried": {"jsonl/1": 7}}
 
 
 def test_unanswerable_questions_that_are_set_aside_do_not_change_the_identity(place):
@@ -731,17 +636,3 @@ def test_an_adapter_that_is_scaled_to_nothing_is_refused_only_for_a_new_run(plac
         begin(place, model)
     with pytest.raises(TrainingReached):
         place.start(model, "resume=auto")
-
-
-@pytest.mark.parametrize(("readers", "releases"), [(1, {"first": "0.6.0"}), (2, {"first": "0.7.0"}), (3, {})])
-def test_a_run_records_the_release_whose_arguments_its_functions_keep(place, monkeypatch, readers, releases):
-    file = place.root / "mine.py"
-    file.write_text("def first(): ...\ndef added(): ...")
-    shutil.rmtree(place.root / "runs")
-    with monkeypatch.context() as earlier_release:
-        earlier_release.setattr("records.identity.READERS", readers)
-        begin(place, f"reward.functions={file}:first")
-    for _ in range(2):
-        with pytest.raises(TrainingReached):
-            place.start("resume=auto", f"reward.functions={file}:first,{file}:added")
-        assert list_function_releases(saved(place.run, None).facts) == releases

@@ -23,7 +23,7 @@ from conf.schema.root import TrainConfig
 from records.checkpoint import STREAM, RunState
 from records.sinks.wandb_sink import WandbSink, WandbUnavailable
 from rollout.errors import WeightUpdateFailed
-from rollout.tasks import Dropped, StreamMismatch, TaskSet
+from rollout.tasks import Dropped, TaskSet
 from trainer.checks.model_check import _children_ignore_interrupt
 from trainer.data import PreparedData
 from trainer.learner.spec import LearnerLost, LearnerStalled
@@ -313,7 +313,7 @@ def test_ctrl_c_ends_the_check_of_the_data_at_once(start, tmp_path, monkeypatch)
     assert json.loads((tmp_path / "runs" / "quickstart" / "summary.json").read_text())["status"] == "stopped"
 
 
-def test_a_checkpoint_of_other_tasks_is_refused_before_the_engines_start(start, tmp_path, monkeypatch):
+def test_a_checkpoint_without_an_identity_goes_on_over_todays_tasks_and_says_so(start, tmp_path, monkeypatch):
     policy = tmp_path / "policy"
     Qwen2Config().save_pretrained(policy)
     train_tokenizer([GOLD], 300, 512).save_pretrained(policy)
@@ -340,8 +340,11 @@ def test_a_checkpoint_of_other_tasks_is_refused_before_the_engines_start(start, 
         start(both)
     with pytest.raises(TrainingReached):
         start(both, "resume=auto")
-    with pytest.raises(StreamMismatch, match="other tasks than the 1 loaded now"):
+    with pytest.raises(TrainingReached):
         start({"good": GOLD}, "resume=auto")
+    assert (
+        "goes on over its questions as they are read today" in (tmp_path / "runs/quickstart/events.jsonl").read_text()
+    )
 
 
 class FakeServices:

@@ -8,11 +8,11 @@ import pytest
 
 import trainer.start.inputs
 from records.files import read_rows
+from records.identity import read_identity
 from tests.support.runs.scripted_run import COUNT, OLDEST, Scripted
 from tests.support.runs.scripted_run import train as train
 from trainer.checks.probe import WritesNoSql
-from trainer.prepared.sample import BY_SCRIPTS, FACT
-from trainer.resuming.saved_run import read_identity
+from trainer.prepared.sample import FACT
 
 ONE_STEP = ("pipeline.steps=1", "sft.enabled=false")
 
@@ -45,26 +45,23 @@ def write_scripts(name):
     Path(name).write_text("".join(json.dumps(row) + "\n" for row in rows))
 
 
-@pytest.mark.parametrize(("is_earlier", "checked", "when"), [(True, 4, "when GRPO draws"), (False, 3, "while GRPO")])
-def test_a_run_on_many_scripts_resumes_by_the_rule_with_which_it_began(
-    train, tmp_path, monkeypatch, capsys, is_earlier, checked, when
-):
+@pytest.mark.parametrize("names_sample", [True, False])
+def test_a_run_on_many_scripts_resumes_with_a_sample(train, tmp_path, monkeypatch, capsys, names_sample):
     monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path / "cache"))
-    monkeypatch.setattr("trainer.prepared.by_scripts.OPENED_AT_START", 4)
     monkeypatch.setattr("trainer.prepared.sample.OPENED_AT_START", 4)
     monkeypatch.setattr("trainer.prepared.sample.TRAINING_SAMPLE", 3)
     write_scripts("scripts")
     settings = ("data.train=scripts", "sft.enabled=false")
-    with monkeypatch.context() as release:
-        if is_earlier:
-            release.setattr(trainer.start.inputs, "choose_sample", lambda *_: BY_SCRIPTS)
+    with monkeypatch.context() as beginning:
+        if not names_sample:
+            beginning.setattr(trainer.start.inputs, "name_sample", lambda sample: {})
         train({"sql": OLDEST}, *settings, "pipeline.steps=1")
     for steps in (2, 3):
-        assert (FACT in read_identity(Path("runs/own_data")).facts) != is_earlier
         capsys.readouterr()
         assert train({"sql": OLDEST}, *settings, f"pipeline.steps={steps}", "resume=auto").version == steps
+        assert FACT in read_identity(Path("runs/own_data")).facts
         said = " ".join(capsys.readouterr().out.split())
-        assert f"{checked} of 12 training questions are checked now, and the others {when}" in said
+        assert "3 of 12 training questions are checked now, and the others while GRPO" in said
 
 
 def test_the_services_start_before_the_selector_is_learned_and_a_second_seed_reuses_it(train, monkeypatch):
