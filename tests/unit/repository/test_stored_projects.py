@@ -12,7 +12,8 @@ from records.versions import current_version
 from tests.lanes.parts import RELEASES
 
 pytestmark = pytest.mark.skipif(not RELEASES.is_dir(), reason=f"needs {RELEASES}")
-NO_CITY = "How many stores have no city?"
+NO_CITY = "How many stores lack a city?"
+"""A round draws this wording for training, so an export knows it."""
 
 
 @pytest.mark.parametrize(
@@ -59,3 +60,19 @@ def stored(tmp_path):
 
 def test_a_stored_project_reads_its_tables_as_a_new_one(stored):
     assert count_without_city(stored, "mine") == [[1]]
+
+
+@pytest.mark.slow
+def test_a_round_fits_the_confidence_again_and_its_export_counts_rightly(stored):
+    project = stored / "mine"
+    # The stored model is too small for the preset, so its training had such settings too.
+    sft = ["sft.steps=2", "sft.epochs=null", "sft.search_minutes=0.05", "sft.frozen=[]", "sft.frozen_layers=0"]
+    grpo = ["learner.frozen=[]", "learner.frozen_layers=0", "pipeline.steps=1", "pipeline.prompts_per_step=4"]
+    run_quorum(stored, "operate.improve", "mine", *sft, *grpo, "rollout.sampling.max_tokens=32")
+    current = current_version(project)
+    assert (current.number, read_carried(current.policy).confidence.outdated) == (2, False)
+    assert count_without_city(stored, "mine") == [[1]]
+
+    run_quorum(stored, "operate.export", "mine", "--to", "out")
+    assert not read_carried(stored / "out").confidence.outdated
+    assert count_without_city(stored, "out", "--db", "exports") == [[1]]
