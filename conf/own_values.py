@@ -18,6 +18,7 @@ import yaml
 from omegaconf import OmegaConf
 from omegaconf.errors import OmegaConfBaseException
 
+from conf.encoding import describe_guess, detect_encoding, is_code_page
 from conf.errors import ConfigError
 from conf.notice import warn_once
 from conf.options import FOLDER, groups
@@ -64,16 +65,12 @@ def read_yaml(file: Path, *, resolve: bool) -> dict[str, Any]:
 
 
 def _read_text(file: Path) -> str:
-    """In any of Unicode's encodings, or in that of Windows. Raises OSError, UnicodeDecodeError."""
+    """Raises OSError, UnicodeDecodeError."""
     content = file.read_bytes()
-    encoding = json.detect_encoding(content)  # YAML tells its encodings apart as JSON does
-    try:
-        return content.decode(encoding)
-    except UnicodeDecodeError:
-        if encoding != "utf-8":
-            raise
-        warn_once(visible(f"{file} is not UTF-8, and was read as Windows-1252: save it as UTF-8 if letters look wrong"))
-        return content.decode("cp1252")
+    encoding = detect_encoding([content])
+    if is_code_page(encoding):
+        warn_once(visible(f"{file} {describe_guess(encoding)}"))
+    return content.decode(encoding)
 
 
 def _parse(text: str, *, resolve: bool) -> Any:

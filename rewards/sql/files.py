@@ -16,7 +16,6 @@ from typing import IO
 
 from conf.server_address import SERVERS
 from rewards.sql.schema import DatabaseUnreadable
-from rewards.sql.scripts.packed import FileUnfit, find_compression, measure_unpacked
 from rewards.sql.scripts.recognise import decode_head, find_engine, read_head
 from rewards.sql.scripts.rows import is_row_script
 from rewards.tables.folders import (
@@ -37,6 +36,7 @@ from rewards.tables.layout import (
     list_entries,
 )
 from rewards.tables.limits import FileUnreadable
+from rewards.tables.packed import FileUnfit, find_compression, measure_unpacked
 from rewards.tables.packed import read_head as read_packed_head
 
 SQLITE = (".sqlite",)

@@ -11,10 +11,11 @@ from functools import partial
 from itertools import islice
 from pathlib import Path
 
+from conf.encoding import describe_guess, is_code_page
 from rewards.tables.delimited import Layout, find_layout, read_rows
 from rewards.tables.header import HEAD_ROWS, Row, count_filled, find_header
 from rewards.tables.limits import FileUnreadable, check_width
-from rewards.tables.text import AS_WINDOWS, WINDOWS, find_encoding
+from rewards.tables.text import find_encoding
 from rewards.tables.workbook import read_sheet
 
 CELL_SUFFIXES = (".csv", ".tsv", ".xlsx")
@@ -88,7 +89,7 @@ def open_cells(
         source = partial(iter, rows)
     else:
         layout = find_layout(path, find_encoding(path, encoding), separator)
-        notes = [AS_WINDOWS] if layout.encoding == WINDOWS and encoding is None else []
+        notes = [describe_guess(layout.encoding)] if encoding is None and is_code_page(layout.encoding) else []
         if layout.quote == "'":
             notes.append("has cells in single quotes, which were read without them")
         source = partial(read_rows, path, layout)

@@ -10,11 +10,11 @@ import re
 from collections.abc import Callable, Iterator, Sequence
 from pathlib import Path
 
+from conf.encoding import detect_encoding
 from rewards.tables.folders import DATABASE_SUFFIXES, TABLE_SUFFIXES, UNWRITABLE, is_hidden, is_table_name
 from rewards.tables.header import count_filled, find_header, is_value
 from rewards.tables.limits import MAX_TABLES, FileUnreadable
 from rewards.tables.packed import PACKINGS, strip_packing
-from rewards.tables.text import find_marked_encoding
 
 HEAD_BYTES = 2**16
 """Of a .txt file, so much shows whether it is a table."""
@@ -56,7 +56,7 @@ def begins_like_table(head: bytes) -> bool:
     >>> begins_like_table(b"id|name\\n1|Ann\\n"), begins_like_table(b"Dear user, hello.\\nSales, by day.\\n")
     (True, False)
     """
-    lines = head.decode(find_marked_encoding(head) or "utf-8", errors="replace").splitlines()
+    lines = head.decode(detect_encoding([head]), errors="replace").splitlines()
     lines = lines[:-1] if len(head) == HEAD_BYTES else lines
     for separator in "\t;|,":
         try:

@@ -23,15 +23,15 @@ from rewards.sql.mysql.address import VARIABLE, AddressUnfit, read_address
 from rewards.sql.mysql.connections import CONNECT_S, begin_reading, connect, fetch, limit_time, message_of
 from rewards.sql.mysql.dump import run_dump
 from rewards.sql.mysql.errors import RECOVERY_S, classify, is_interruption
-from rewards.sql.mysql.letters import NotUtf8
+from rewards.sql.mysql.letters import choose_code_page
 from rewards.sql.mysql.makes import find_origin
 from rewards.sql.mysql.names import quote_name
 from rewards.sql.mysql.server import OWNER, socket_file
 from rewards.sql.mysql.statements import DumpUnfit
 from rewards.sql.schema import DatabaseUnreadable
-from rewards.sql.scripts.packed import FileUnfit
-from rewards.sql.scripts.plain import is_windows_text, open_plain, tell_note
+from rewards.sql.scripts.plain import open_plain, tell_note
 from rewards.sql.scripts.recognise import read_head
+from rewards.tables.packed import FileUnfit
 
 READER_VERSION = 1
 """Raise it when a dump is read in another way, so that dumps are loaded again."""
@@ -188,13 +188,7 @@ def _loaded(path: str, stamp: Stamp, socket: str) -> str:
 
 def _fill(owner: pymysql.Connection, path: str, loader: dict[str, str], origin: str) -> list[str]:
     """Returns the notes for the user."""
-    with open_plain(path) as script:
-        try:
-            return [*script.notes, *_run(owner, script.path, loader, origin)]
-        except NotUtf8:
-            if not is_windows_text(script.path):
-                raise
-    with open_plain(path, as_windows=True) as script:
+    with open_plain(path, code_page=choose_code_page(path)) as script:
         return [*script.notes, *_run(owner, script.path, loader, origin)]
 
 

@@ -10,7 +10,6 @@ import codecs
 import mmap
 import os
 import re
-from functools import cache
 
 import pymysql
 
@@ -20,7 +19,7 @@ from rewards.sql.mysql.letters import NotUtf8, find_changed_values, is_about_let
 from rewards.sql.mysql.makes import explain_error, name_other_make, name_server
 from rewards.sql.mysql.mending import DENIED, Mender
 from rewards.sql.mysql.statements import NAME, Content, DumpUnfit, Statement, compile_pattern, split_statements
-from rewards.sql.scripts.plain import describe_failure, is_windows_text
+from rewards.sql.scripts.plain import describe_failure
 
 _LEFT_OUT = compile_pattern(
     r"(?:GRANT|REVOKE|FLUSH|CHANGE (?:MASTER|REPLICATION)|(?:START|STOP|RESET) (?:SLAVE|REPLICA|MASTER))\b"
@@ -56,7 +55,7 @@ def run_dump(path: str, connection: pymysql.Connection, origin: str) -> list[str
     if not os.path.getsize(path):
         raise DumpUnfit("it is empty")
     with open(path, "rb") as file, mmap.mmap(file.fileno(), 0, access=mmap.ACCESS_READ) as content:
-        loader = _Loader(connection, path, content, origin)
+        loader = _Loader(connection, content, origin)
         connection.autocommit(False)
         statement = None
         for statement in split_statements(content, loader.note_message):
@@ -70,7 +69,7 @@ def run_dump(path: str, connection: pymysql.Connection, origin: str) -> list[str
 
 
 class _Loader:
-    def __init__(self, connection: pymysql.Connection, path: str, content: Content, origin: str) -> None:
+    def __init__(self, connection: pymysql.Connection, content: Content, origin: str) -> None:
         self._connection, self._origin = connection, origin
         self._mender = Mender(connection, self.note)
         if header := _HEADER.search(content[:_END_BYTES]) or _OTHER_HEADERS.search(content[:_END_BYTES]):
@@ -80,7 +79,6 @@ class _Loader:
         self._has_mark = content[:3] == codecs.BOM_UTF8
         self._characters = "utf8mb4"
         """The character set in which the server reads statements."""
-        self._is_windows_text = cache(lambda: is_windows_text(path))
         self._has_changed_value = False
         self.notes: dict[str, None] = {}
 
@@ -101,13 +99,11 @@ class _Loader:
         if self._characters == "latin1" and holds_rows and not text.isascii() and is_utf8(text):
             self.note("it says SET NAMES latin1, and has texts in UTF-8: if letters look wrong, write utf8mb4 there")
         if has_other_bytes and not holds_rows:  # the server takes an ENUM or a view with such bytes without a word
-            if self._is_windows_text():
-                raise NotUtf8(line)
             self.note(f"line {line} is not UTF-8, so its letters may be lost: save the file as UTF-8")
         try:
             warnings = self._execute(text, holds_rows=holds_rows)
         except pymysql.Error as error:
-            if has_other_bytes and (is_about_letters(code_of(error), message_of(error)) or self._is_windows_text()):
+            if has_other_bytes and is_about_letters(code_of(error), message_of(error)):
                 raise NotUtf8(line) from error
             self._leave_out(statement, error)
             return

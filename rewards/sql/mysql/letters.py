@@ -5,15 +5,25 @@ A dump may rightly hold any bytes, as the values of binary columns. So for rows 
 """
 
 import re
+from itertools import chain, pairwise
 
 import pymysql
 
 from rewards.sql.mysql.connections import fetch
 from rewards.sql.mysql.statements import DumpUnfit
+from rewards.sql.scripts.plain import find_code_page
+from rewards.tables.packed import read_chunks
 
 INVALID_TEXT, WRONG_VALUE, SHORTENED, OUT_OF_RANGE, TOO_LONG = 1300, 1366, 1265, 1264, 1406
 _COLUMN = re.compile(r"for column '(.*)' at row")
 _ENUMS = "SELECT column_name FROM information_schema.columns WHERE table_schema = database() AND data_type = 'enum'"
+_DECLARATION = re.compile(
+    rb"""SET\s+(?:NAMES\s|CHARSET\s|CHARACTER\s+SET\s|character_set_client\s*=)\s*+['"]?+(?!utf8)\w""", re.IGNORECASE
+)
+_BINARY_COLUMN = re.compile(
+    rb"CREATE\s+TABLE[^;]*?[\w`\"]\s+(?:\w*BLOB|(?:VAR)?BINARY|BIT|GEOM\w+|(?:MULTI)?(?:POINT|LINESTRING|POLYGON)|VECTOR)\b",
+    re.IGNORECASE,
+)
 
 
 class NotUtf8(DumpUnfit):
@@ -24,6 +34,20 @@ class NotUtf8(DumpUnfit):
             f"line {line} has a text that is not UTF-8, so its letters would be lost: save the file as UTF-8, or name "
             "its encoding in its line SET NAMES, such as cp1251"
         )
+
+
+def choose_code_page(path: str) -> str | None:
+    """The code page from which a dump is to be decoded. None if the server must get its bytes as they are: it is
+    Unicode, declares its code page, or has columns whose values are no texts. Raises FileUnfit and OSError.
+    """
+    code_page = find_code_page(path)
+    if code_page is None:
+        return None
+    for previous, chunk in pairwise(chain([b""], read_chunks(path))):
+        statements = previous + chunk
+        if _DECLARATION.search(statements) or _BINARY_COLUMN.search(statements):
+            return None
+    return code_page
 
 
 def is_utf8(text: bytes) -> bool:

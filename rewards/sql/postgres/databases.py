@@ -27,8 +27,8 @@ from rewards.sql.postgres.server import LOADER, OWNER, READER, socket_folder, st
 from rewards.sql.postgres.settings import READ_S, session
 from rewards.sql.postgres.statements import ScriptUnfit
 from rewards.sql.schema import DatabaseUnreadable
-from rewards.sql.scripts.packed import FileUnfit
 from rewards.sql.scripts.plain import open_plain, tell_note
+from rewards.tables.packed import FileUnfit
 
 SERVER = "postgres:"
 VARIABLE = "QUORUM_POSTGRES"

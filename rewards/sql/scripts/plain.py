@@ -1,4 +1,4 @@
-"""Gives a script to its engine's reader as a plain file: unpacked, not in UTF-16, and without what stands before it.
+"""Gives a script to its engine's reader as a plain file: unpacked, decoded, and without what stands before it.
 
 Lines keep their numbers. A file that was decoded here begins with the byte order mark of UTF-8, and readers trust this
 mark more than a statement that names another encoding. The user's file is only read.
@@ -14,13 +14,11 @@ from contextlib import contextmanager
 from dataclasses import dataclass
 from functools import cache
 from itertools import chain
-from pathlib import Path
 
+from conf.encoding import describe_guess, detect_encoding, is_code_page
 from conf.events import FILE_NOTES
-from rewards.sql.scripts.packed import FileUnfit, find_compression, read_chunks
 from rewards.sql.scripts.recognise import read_head
-from rewards.tables.limits import FileUnreadable
-from rewards.tables.text import AS_WINDOWS, WINDOWS, find_encoding
+from rewards.tables.packed import FileUnfit, find_compression, read_chunks
 
 logger = logging.getLogger(FILE_NOTES)
 
@@ -39,18 +37,18 @@ class PlainScript:
 
 
 @contextmanager
-def open_plain(path: str, *, as_windows: bool = False) -> Iterator[PlainScript]:
-    """The file itself, or a temporary one. `as_windows`: its bytes are Windows-1252. Raises FileUnfit and OSError."""
+def open_plain(path: str, *, code_page: str | None = None) -> Iterator[PlainScript]:
+    """The file itself, or a temporary one. `code_page` is that of its bytes. Raises FileUnfit and OSError."""
     head = read_head(path)
     if "\n" not in head.text and _ENDLESS_COMMENT.search(head.text):
         raise FileUnfit("its lines end with a carriage return alone, which ends no comment: save it with LF or CRLF")
-    encoding = WINDOWS if as_windows else head.wide
+    encoding = head.wide or code_page
     if not (encoding or head.stray or find_compression(path)):
         yield PlainScript(path=path, notes=())
         return
     notes = [note for line in head.stray.splitlines() if (note := describe_failure(line))]
-    if as_windows:
-        notes.append(f"it {AS_WINDOWS}")
+    if code_page and not head.wide:
+        notes.append(f"it {describe_guess(code_page)}")
     chunks = read_chunks(path)
     if encoding:
         page = _find_console_page(path, encoding, notes) if head.wide else None
@@ -74,12 +72,10 @@ def describe_failure(message: str) -> str | None:
     return f"it may be incomplete, because it holds the message {message.strip()[:200]!r}"
 
 
-def is_windows_text(path: str) -> bool:
-    """Whether a plain file is no UTF-8, and looks like Western European text in Windows-1252."""
-    try:
-        return find_encoding(Path(path)) == WINDOWS
-    except FileUnreadable:
-        return False
+def find_code_page(path: str) -> str | None:
+    """The likely code page of a script; None for Unicode. Raises FileUnfit and OSError."""
+    encoding = detect_encoding(read_chunks(path))
+    return encoding if is_code_page(encoding) else None
 
 
 def match_end(pattern: re.Pattern[bytes], content: bytes | mmap.mmap, start: int) -> int:

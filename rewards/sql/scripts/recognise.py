@@ -7,8 +7,8 @@ texts and comments does. A script in standard SQL has none.
 import re
 from dataclasses import dataclass
 
-from rewards.sql.scripts.packed import read_chunks
-from rewards.tables.text import find_marked_encoding
+from conf.encoding import detect_encoding, is_code_page
+from rewards.tables.packed import read_chunks
 
 TITLES = {"sqlite": "SQLite", "mysql": "MySQL", "postgres": "PostgreSQL"}
 CLIENT_MESSAGE = (
@@ -76,7 +76,9 @@ def read_head(path: str) -> Head:
 
 
 def decode_head(raw: bytes) -> Head:
-    encoding = find_marked_encoding(raw) or "utf-8"
+    encoding = detect_encoding([raw])
+    if is_code_page(encoding):  # the script may declare its own, and its first statements are ASCII in each
+        encoding = "utf-8"
     text = raw.decode(encoding, errors="replace")
     return Head(text=text, wide=None if encoding.startswith("utf-8") else encoding, stray=_find_stray(text))
 

@@ -19,10 +19,10 @@ from pathlib import Path
 from conf.output import move_into_place
 from rewards.sql.files import Stamp, digest, located, make_own_folder, recognise_script
 from rewards.sql.schema import DatabaseUnreadable
-from rewards.sql.scripts.packed import FileUnfit
-from rewards.sql.scripts.plain import is_windows_text, match_end, open_plain, tell_note
+from rewards.sql.scripts.plain import find_code_page, match_end, open_plain, tell_note
 from rewards.sql.scripts.rows import is_row_script
 from rewards.sql.sqlite.sandbox.verdict import DENIED_FUNCTIONS
+from rewards.tables.packed import FileUnfit
 
 READER_VERSION = 1
 """Raise it when a script is read in another way, so that scripts are run again."""
@@ -98,11 +98,7 @@ def _make_database(path: str, target: Path, advice: str) -> tuple[str, ...]:
     if is_row_script(path):
         _run_script(path, target, advice)
         return ()
-    with open_plain(path) as script:
-        if not is_windows_text(script.path):
-            _run_script(script.path, target, advice)
-            return script.notes
-    with open_plain(path, as_windows=True) as script:
+    with open_plain(path, code_page=find_code_page(path)) as script:
         _run_script(script.path, target, advice)
         return script.notes
 

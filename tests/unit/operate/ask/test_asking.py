@@ -177,7 +177,7 @@ def test_the_answers_before_a_failure_of_the_model_are_kept(ask):
     assert [one["rows"] for one in json.loads(Path("answers.json").read_text())] == [[[2]]] * 8
 
 
-@pytest.mark.parametrize("content", [b"", b"\n \n", b"\xca\xee\xeb\xe8\xf7?"])
+@pytest.mark.parametrize("content", [b"", b"\n \n", b"\xef\xbb\xbf\xca\xee\xeb\xe8\xf7?"])
 def test_a_file_without_readable_questions_is_refused(content, pets):
     Path("asked.txt").write_bytes(content)
     with pytest.raises(QuorumError, match="asked.txt (holds no question|line 1: not UTF-8)"):

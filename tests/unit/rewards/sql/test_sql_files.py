@@ -18,8 +18,8 @@ from rewards.sql.files import engine_of
 from rewards.sql.growth import measure_file_mib
 from rewards.sql.query import Query
 from rewards.sql.schema import DatabaseUnreadable
-from rewards.sql.scripts import packed
 from rewards.sql.sqlite import script
+from rewards.tables import packed
 from tests.support.databases import mysql, postgres
 
 TOWNS = "CREATE TABLE town (id INT, name TEXT);\nINSERT INTO town VALUES (1, 'Malmö; Süd');\n"
@@ -132,16 +132,18 @@ def test_what_sqlite_dumps_is_read_whole(tmp_path, pool):
     assert read_rows(pool, path, "SELECT * FROM v") == ((1, "it's;\n.mode -- x", b"\xff\0"), (2, "a\n\\", None))
 
 
-def test_a_sqlite_script_in_windows_1252_is_read_with_a_note(tmp_path, pool, caplog):
-    (path := tmp_path / "towns.sql").write_bytes(TOWNS.encode("cp1252"))
-    assert read_rows(pool, path) == ((1, "Malmö; Süd"),)
-    assert "read as Windows-1252" in caplog.text
+@pytest.mark.parametrize("pack", [bytes, gzip.compress])
+@pytest.mark.parametrize(("town", "page"), [("Malmö; Süd", "1252"), ("Москва; Юг", "1251")])
+def test_a_sqlite_script_in_a_code_page_is_read_with_a_note(tmp_path, pool, caplog, town, page, pack):
+    (path := tmp_path / "towns.sql").write_bytes(pack(TOWNS.replace("Malmö; Süd", town).encode(f"cp{page}")))
+    assert read_rows(pool, path) == ((1, town),)
+    assert f"read as Windows-{page}" in caplog.text
 
 
 @pytest.mark.parametrize(
     ("content", "said"),
     [
-        (TOWNS.replace("Malmö", "Москва").encode("cp1251", "ignore"), "line 2 is not UTF-8"),
+        (TOWNS.encode("utf-8-sig").replace("ö".encode(), b"\xf6"), "line 2 is not UTF-8"),
         (f"BEGIN;\n{TOWNS}".encode(), "may have been cut off"),
         (f"{WARNING}{TOWNS}INSERT INTO town VALUES (2, 'cut".encode(), "line 4: unrecognized token"),
         (b"CREATE TABLE t (a INT);\nALTER TABLE t ADD PRIMARY KEY (a);", "line 2: .* ending .mysql or .pgsql"),

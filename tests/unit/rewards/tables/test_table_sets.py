@@ -127,13 +127,13 @@ def test_a_profile_follows_the_settings_of_its_table(farm, kind, pool):
     [
         ("Hives.tsv", "two files for one table"),
         ("farm.sqlite", "holds the database farm.sqlite"),
-        ("cut.csv.gz", r"farm(\.zip)?/cut.csv.gz is damaged"),
+        ("cut.csv.gz", r"farm(\.zip)?/cut.csv.gz cannot be read: its gzip data is damaged"),
         ("cut.parquet", r"farm(\.zip)?/cut.parquet cannot be loaded"),
         ("two\nlines.csv", "rename it"),
     ],
 )
 def test_a_file_that_does_not_fit_is_named(farm, kind, name, message):
-    (farm / name).write_text("PAR1")
+    (farm / name).write_bytes(b"\x1f\x8b\x08" if name.endswith(".gz") else b"PAR1")
     with pytest.raises(QuorumError, match=message):
         check_database(pack(farm, kind))
 

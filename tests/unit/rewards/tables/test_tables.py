@@ -198,7 +198,8 @@ def test_all_rows_decide_on_a_type(tmp_path: Path, usual: str, late: str, first:
         ("a,1\nb,2\n", "", [1, 2], "write `header: 1`"),
         ("a,1\nb,2\n", "header: 1", [2], "1 BIGINT"),
         ("a,x\nb,y\n", "header: 0", ["x", "y"], "column1"),
-        ("k,v\n1,Москва\n".encode("cp1251"), "encoding: cp1251", ["Москва"], "v VARCHAR"),
+        ("k,v\n1,Łódź\n".encode("cp1250"), "encoding: cp1250", ["Łódź"], "v VARCHAR"),
+        ("k,v\n1,Москва\n".encode("cp1251"), "", ["Москва"], "read as Windows-1251"),
         ("k,v\n1,Köln\n".encode("cp1252"), "", ["Köln"], "read as Windows-1252"),
     ],
 )
@@ -213,8 +214,8 @@ def test_what_is_decided_is_said(tmp_path: Path, text: str | bytes, settings: st
     [
         ("k;v\na;2.750\nb;8\n", "", "'2.750' in column 'v' .* `decimal: point` or `decimal: comma` in t.csv.yaml"),
         ("k;v\na;2,750\n", "", "may be a fraction or thousands"),
-        ("k,v\n1,Москва\n".encode("cp1251"), "", "line 2: not UTF-8"),
-        ("k,v\n1,Köln\n".encode() + b"2,K\xf6ln\n", "", "line 3: not UTF-8"),
+        ("k,v\n1,Москва\n".encode("cp1251"), "encoding: utf-8", "line 2: not UTF-8"),
+        ("k,v\n1,Köln\n".encode("utf-8-sig") + b"2,K\xf6ln\n", "", "line 3: not UTF-8"),
         ("\n \n", "", "it is empty"),
         ("k\n1\n", "decimals: comma", "did you mean decimal"),
         ("k\n1\n", "dates: us", "dates: Input should be"),

@@ -66,8 +66,18 @@ def test_a_dump_in_windows_1252_keeps_its_letters(ask, caplog, dump):
     assert "read as Windows-1252" in caplog.text
 
 
-def test_another_code_page_is_refused_with_advice_that_works(ask):
-    dump = (LENIENT + write_bikes(town="Москва")).encode("cp1251")
+def test_another_code_page_is_found(ask, caplog):
+    assert ask((LENIENT + write_bikes(town="Москва")).encode("cp1251"), "SELECT town FROM bike") == [("Москва",)]
+    assert "read as Windows-1251" in caplog.text
+
+
+def test_a_declared_code_page_counts(ask, caplog):
+    dump = (LENIENT.replace("utf8mb4", "cp1250") + write_bikes(town="Łódź")).encode("cp1250")
+    assert (ask(dump, "SELECT town FROM bike"), caplog.text) == ([("Łódź",)], "")
+
+
+def test_a_code_page_beside_binary_columns_is_refused_with_advice_that_works(ask):
+    dump = (LENIENT + write_bikes(more=", photo BLOB", town="Москва")).encode("cp1251")
     assert "line 3 has a text that is not UTF-8" in ask(dump, "SELECT town FROM bike")
     assert ask(dump.replace(b"utf8mb4", b"cp1251"), "SELECT town FROM bike") == [("Москва",)]
 
