@@ -48,11 +48,6 @@ Cell = str | int | float | None
 """One value of a known answer, as JSON has it. A bool is an int."""
 
 
-Rounding = Literal["0.7.0", "0.8.0", "0.9.0"]
-ROUNDING: Rounding = "0.9.0"
-"""Today's rule for whole numbers in answers. rewards/answers/precision.py has all three."""
-
-
 @dataclass(frozen=True, kw_only=True, slots=True)
 class KnownAnswer:
     """The result that a question should have, as a person wrote it. rewards/answers/ compares queries with it.
@@ -128,8 +123,6 @@ class SqlTask:
     """Accepted gold queries. An answer is right if its result equals that of any of them."""
     answer: KnownAnswer | None = None
     """The expected result on the primary instance. It decides where there is no gold query."""
-    rounding: Rounding = ROUNDING
-    """The release by whose rule a whole number in `answer` may be a rounded one. A resumed run keeps its own."""
     databases: tuple[str, ...]
     """The databases, as the engine names them (mostly paths of files). The first is the primary instance; the others
     have the same schema."""

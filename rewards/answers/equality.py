@@ -45,9 +45,7 @@ def answers_task(task: SqlTask, sql: str, execution: Execution) -> bool:
     """Whether a query has run, and its result is the task's known answer."""
     if task.answer is None or execution.status != "ok":
         return False
-    origin = Origin(
-        question=task.question, sql=sql, dialect=task.dialect, columns=execution.columns, rounding=task.rounding
-    )
+    origin = Origin(question=task.question, sql=sql, dialect=task.dialect, columns=execution.columns)
     return _has_reading(task.answer, execution.rows, origin, ordered=task.ordered)
 
 

@@ -12,7 +12,6 @@ from functools import cached_property
 from sqlglot import exp
 
 from rewards.answers.units import is_unit
-from rewards.carriers import ROUNDING, Rounding
 from rewards.sql.dialect import dialect_named
 from rewards.sql.query import ParseFailure
 from rewards.tables.currencies import POWERS
@@ -44,7 +43,6 @@ class Origin:
     """The names of the result's columns."""
     is_gold: bool = False
     """The user vouches for the query, so whatever the answer leaves open is read in its favour."""
-    rounding: Rounding = ROUNDING
 
     @property
     def gives_percents(self) -> bool:

@@ -48,14 +48,11 @@ def find_last_digit(number: Number) -> int:
 
 
 def _may_be_rounded(whole: Number, origin: Origin) -> bool:
-    """Release 0.7.0 took every whole number for rounded, and 0.8.0 did not read what the question asks for."""
-    if origin.rounding == "0.7.0" or origin.is_gold or whole.unit not in ("", MEASURE, ORDINAL):
+    if origin.is_gold or whole.unit not in ("", MEASURE, ORDINAL):
         return True
     if whole.value == 0 or whole.unit == ORDINAL:
         return False
-    if _is_likely_rounded(whole, origin):
-        return True
-    return origin.rounding != "0.8.0" and _is_asked_as_amount(whole, origin)
+    return _is_likely_rounded(whole, origin) or _is_asked_as_amount(whole, origin)
 
 
 def _may_be_year(whole: Number) -> bool:

@@ -206,14 +206,9 @@ def test_question_and_query_decide_what_an_answer_leaves_open(question, answer, 
     assert judge(pool, make_task(ships, answer, question), sql) == [right]
 
 
-@pytest.mark.parametrize(
-    ("rounding", "verdicts"), [("0.7.0", [True, True]), ("0.8.0", [False, False]), ("0.9.0", [True, False])]
-)
-def test_a_task_is_judged_by_the_rounding_of_its_release(rounding, verdicts, ships, pool):
-    amount, count = (
-        replace(make_task(ships, 12, question), rounding=rounding) for question in ("How fast?", "How many trips?")
-    )
-    assert judge(pool, amount, f"SELECT speed {TERN}") + judge(pool, count, f"SELECT speed {TERN}") == verdicts
+def test_an_amount_may_be_rounded_and_a_count_may_not(ships, pool):
+    amount, count = make_task(ships, 12, "How fast?"), make_task(ships, 12, "How many trips?")
+    assert judge(pool, amount, f"SELECT speed {TERN}") + judge(pool, count, f"SELECT speed {TERN}") == [True, False]
 
 
 @pytest.mark.parametrize(("answer", "gold"), [(1991, "SELECT avg(built) FROM ship"), ("NO", f"SELECT active {TERN}")])
