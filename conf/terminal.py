@@ -5,21 +5,25 @@ text or reverses its direction. `cell` shows different values differently, excep
 digits. Nothing is shortened. Text that is printed without these functions is not protected.
 """
 
+import os
 import re
 import signal
 import sys
 import threading
 from collections.abc import Callable, Iterator, Sequence
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from datetime import timedelta
 from decimal import Decimal
 from functools import wraps
+from pathlib import Path
 from types import FrameType
 from typing import ParamSpec
 
 from conf.errors import ConfigError, QuorumError, Terminated
 from conf.passwords import without_passwords
 
+ERROR_FILE = "QUORUM_ERROR_FILE"
+"""An environment variable: the file in which the trainer service wants the error that ends a job's command."""
 Given = ParamSpec("Given")
 _NO_LINES = "\n\t"
 _HIDDEN = (
@@ -150,7 +154,11 @@ def tell(error: QuorumError) -> int:
     label = "configuration: " if isinstance(error, ConfigError) else "error: "
     if error.exit_code == Terminated.exit_code:  # a stop that was asked for is no fault
         label = ""
-    sys.stderr.write(f"{label}{visible(without_passwords(str(error)), lines=True)}\n")
+    message = f"{label}{visible(without_passwords(str(error)), lines=True)}\n"
+    if file := os.environ.get(ERROR_FILE):
+        with suppress(OSError):  # on a full disk it stays empty, and the service knows what that means
+            Path(file).write_text(message, encoding="utf-8")
+    sys.stderr.write(message)
     return error.exit_code
 
 

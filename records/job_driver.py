@@ -6,6 +6,7 @@ that two attempts never work on one run.
 """
 
 import os
+import shutil
 import signal
 import subprocess
 import sys
@@ -40,7 +41,7 @@ def run_attempt(folder: Path, command: Sequence[str]) -> int:
             if not folder.is_dir():
                 process.kill()
             with suppress(OSError):  # Ray's copy of the log must not end the job
-                sys.stdout.buffer.write(printed.read())
+                shutil.copyfileobj(printed, sys.stdout.buffer)
                 sys.stdout.buffer.flush()
     if process.returncode == 0:
         sync_path(log)
