@@ -11,6 +11,8 @@ from conf.functions import FunctionSpec
 SIGNATURE = "def reward(completions, **kwargs), which returns a list with a number for each completion"
 _NO_MODULE = re.compile(r"No module named '([\w.]+)'")
 _NO_DATABASE = re.compile("file is not a database|unable to open database file")
+_OTHER_FORM = re.compile(r"(?:TypeError|AttributeError): .*\b(?:list|str|string)\b")
+"""What Python says when code that was written for texts gets messages, or the reverse."""
 _FORMS = {
     "texts": "It gets each completion as a text",
     "messages": "It gets each completion as a list of messages, whose text is completion[0]['content']",
@@ -21,13 +23,15 @@ def describe_form(form: str) -> str:
     return _FORMS[form]
 
 
-def add_remedy(spec: FunctionSpec, error: str) -> str:
-    """The error of a function, with its remedy if one is known."""
+def add_remedy(spec: FunctionSpec, error: str, form: str | None = None) -> str:
+    """The error of a function, with its remedy if one is known. `form` is that of the call that failed."""
     remedy = _advise_import(spec, error)
     if _NO_DATABASE.search(error):
         remedy = "the argument database_file has the file on which the queries run"
     elif re.search(rf"\b(?:{spec.name}|__call__)\(\) missing \d+ required", error):
         remedy = f"arguments are passed by name, so add that column to the data, or write {SIGNATURE}"
+    elif form is not None and _OTHER_FORM.match(error):
+        return f"{error}. {describe_form(form)}"
     return f"{error}; {remedy}" if remedy else error
 
 

@@ -5,7 +5,7 @@ import math
 import os
 import shutil
 from collections.abc import Iterable, Mapping, Sequence
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
 
@@ -51,8 +51,6 @@ class TrainingState:
     epochs_per_step: float = 0.0
     known: Mapping[str, Any] = field(default_factory=dict)
     """Further fields of transformers' `TrainerState`."""
-    releases: Mapping[str, str] = field(default_factory=dict)
-    """By a function's name, the earlier release that began the run with it, and whose arguments it keeps."""
 
     def build_trainer_state(self) -> dict[str, Any]:
         """The fields of `TrainerState` that have a value here."""
@@ -66,76 +64,12 @@ class TrainingState:
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
-class Convention:
-    """How a function gets the arguments in which TRL and release 0.6.0 differ. The defaults are TRL's.
-
-    >>> Convention(form="texts").describe_change(Convention())
-    'prompts and completions as texts'
-    """
-
-    form: str | None = None
-    """Either "texts" or "messages"; None: that of each row."""
-    earlier_prompt: bool = False
-    written_cells: bool = False
-    script: bool = False
-
-    def describe_change(self, before: "Convention") -> str:
-        changes = {
-            f"prompts and completions as {self.form}": self.form != before.form,
-            "cells as the file has them, without conversion": self.written_cells != before.written_cells,
-            "the SQL script as its database": self.script != before.script,
-        }
-        return " and ".join(words for words, is_changed in changes.items() if is_changed)
-
-
-@dataclass(frozen=True, kw_only=True, slots=True)
-class PromptForms:
-    """A prompt in both forms, and the `form` that its row asks for."""
-
-    text: str
-    messages: list[dict[str, Any]]
-    form: str
-
-
-@dataclass(frozen=True, kw_only=True, slots=True)
 class Call:
-    """The arguments for one group, in every convention."""
+    """The arguments for one group."""
 
     arguments: dict[str, Any]
-    """TRL's, without the prompts, and with the completions as texts."""
-    prompt: PromptForms
-    earlier: PromptForms
-    """The prompt of release 0.6.0, which a column `prompt` did not decide."""
-    written_cells: dict[str, object]
-    """The cells that have another type in the file."""
-    script: str | None
-    """The SQL script from which the argument `database` was made."""
-
-    def find_form(self, convention: Convention) -> str:
-        return convention.form or self._choose_prompt(convention).form
-
-    def build(self, convention: Convention) -> tuple[dict[str, Any], str]:
-        """The arguments of `Caller.call` (child.py)."""
-        prompt, form = self._choose_prompt(convention), self.find_form(convention)
-        texts = self.arguments["completions"]
-        row = dict(self.written_cells) if convention.written_cells else {}
-        if convention.script and self.script:
-            row["database"] = self.script
-        row["prompts"] = prompt.text
-        given = self.arguments | {name: [value] * len(texts) for name, value in row.items()}
-        if form == "messages":
-            given["prompts"] = [list(prompt.messages) for _ in texts]
-            given["completions"] = [[{"role": "assistant", "content": text}] for text in texts]
-        return given, form
-
-    def blank_texts(self) -> "Call":
-        """The same call with a prompt and completions that say nothing."""
-        messages = [message | {"content": "?"} for message in self.prompt.messages]
-        arguments = self.arguments | {"completions": ["?"] * len(self.arguments["completions"])}
-        return replace(self, arguments=arguments, prompt=replace(self.prompt, text="?", messages=messages))
-
-    def _choose_prompt(self, convention: Convention) -> PromptForms:
-        return self.earlier if convention.earlier_prompt else self.prompt
+    form: str
+    """Whether the prompts and completions are "texts" or "messages"."""
 
 
 def list_columns(tasks: Iterable[SqlTask]) -> frozenset[str]:
@@ -163,42 +97,34 @@ def build_call(
     }
     arguments: dict[str, Any] = {name: [value] * count for name, value in row.items()}
     opened = sampled.opened if sampled else ""
-    of_group = {
-        "completions": [answer.text.removeprefix(opened) for answer in answers],
+    texts = [answer.text.removeprefix(opened) for answer in answers]
+    arguments |= {
         "completion_ids": list(map(list, sampled.token_ids)) if sampled else [None] * count,
         "completion_sql": [result.sql for result in results],
         "completion_correct": [result.correct for result in results],
         "trainer_state": state.build_trainer_state(),
     }
-    written = {name: task.written.get(name, value) for name, value in task.columns.items() if name not in of_group}
     prompt = _find_prompt(task, sampled)
-    is_made = database != task.databases[0] and "database" not in task.columns
-    return Call(
-        arguments=arguments | of_group,
-        prompt=_follow_prompt_column(task, prompt),
-        earlier=prompt,
-        written_cells={name: cell for name, cell in written.items() if type(cell) is not type(task.columns[name])},
-        script=task.databases[0] if is_made else None,
-    )
+    if isinstance(prompt, str):
+        arguments["prompts"] = [prompt] * count
+        arguments["completions"] = texts
+        return Call(arguments=arguments, form="texts")
+    arguments["prompts"] = [list(prompt) for _ in texts]
+    arguments["completions"] = [[{"role": "assistant", "content": text}] for text in texts]
+    return Call(arguments=arguments, form="messages")
 
 
-def _find_prompt(task: SqlTask, sampled: Sampled | None) -> PromptForms:
+def _find_prompt(task: SqlTask, sampled: Sampled | None) -> str | list[dict[str, Any]]:
+    """Returns the prompt as a text or as messages. As in TRL, a column `prompt` decides which."""
+    text = sampled.prompt if sampled else task.question
     said = task.messages or (("user", task.question),)
-    return PromptForms(
-        text=sampled.prompt if sampled else task.question,
-        messages=[{"role": role, "content": content} for role, content in said],
-        form="messages" if task.messages else "texts",
-    )
-
-
-def _follow_prompt_column(task: SqlTask, prompt: PromptForms) -> PromptForms:
-    """As in TRL, a column `prompt` decides the form."""
+    messages = [{"role": role, "content": content} for role, content in said]
     column = read_prompt_column(task.written)
     if column is None:
-        return prompt
+        return messages if task.messages else text
     if isinstance(column, str):
-        return replace(prompt, text=column if task.messages else prompt.text, form="texts")
-    return replace(prompt, messages=column if "role" in column[0] else prompt.messages, form="messages")
+        return column if task.messages else text
+    return column if "role" in column[0] else messages
 
 
 def _prepare_database(task: SqlTask) -> str:

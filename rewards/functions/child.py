@@ -22,7 +22,6 @@ from types import ModuleType
 from typing import Any
 
 PR_SET_PDEATHSIG = 1
-MENTIONS = os.path.join(os.path.dirname(__file__), "mentions.py")
 
 
 class Unfit(Exception):
@@ -117,7 +116,6 @@ class Caller:
 
     def load(self, root: str, module: str, file: str, name: str) -> dict[str, bool]:
         """Returns the names of its arguments, each with whether it is required."""
-        self._module = module
         found = getattr(import_source(root, module, file), name)
         self._function = _instantiate(found, name) if inspect.isclass(found) else found
         if not callable(self._function):
@@ -128,10 +126,7 @@ class Caller:
         self._takes_all = any(one.kind == one.VAR_KEYWORD for one in parameters)
         return {one.name: one.default is one.empty for one in named}
 
-    def find_mentions(self) -> Any:
-        return import_file("_quorum_mentions", MENTIONS).find_mentions(self._function, self._module)
-
-    def call(self, arguments: dict[str, Any], form: str) -> dict[str, Any]:
+    def call(self, arguments: dict[str, Any]) -> dict[str, Any]:
         """Returns the fields of `Reply` (process.py)."""
         count, log = len(arguments["completions"]), Log(self.notes)
         state = TrainerState(**arguments["trainer_state"])
@@ -144,7 +139,7 @@ class Caller:
         if inspect.isawaitable(returned):
             returned = self._loop.run(_wait(returned))
         values = read_values(returned, count)
-        return {"values": values, "form": form, "metrics": log.metrics, "columns": log.take_columns(count)}
+        return {"values": values, "metrics": log.metrics, "columns": log.take_columns(count)}
 
 
 def _instantiate(kind: type, name: str) -> Any:
@@ -195,7 +190,7 @@ def describe_error(error: BaseException) -> str:
 
 def serve(connection: Connection) -> None:
     caller = Caller()
-    jobs: dict[str, Callable[..., object]] = {"load": caller.load, "call": caller.call, "scan": caller.find_mentions}
+    jobs: dict[str, Callable[..., object]] = {"load": caller.load, "call": caller.call}
     while True:
         try:
             job, arguments = connection.recv()

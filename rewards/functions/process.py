@@ -23,10 +23,6 @@ class FunctionFailed(QuorumError):
     """A reward function could not be imported, or gave no values."""
 
 
-class FunctionRaised(FunctionFailed):
-    """A reward function raised an error, or returned something else than its values. Its process lives on."""
-
-
 class FunctionHung(FunctionFailed):
     """A reward function did not return in time, and its process was killed."""
 
@@ -35,33 +31,14 @@ class FunctionHung(FunctionFailed):
 class Reply:
     """What one call of a function gave.
 
-    >>> reply = Reply(values=[0.5, None], form="texts", metrics=[("tagged", 0.5)], columns={})
+    >>> reply = Reply(values=[0.5, None], metrics=[("tagged", 0.5)], columns={})
     """
 
     values: list[float | None]
-    form: str
-    """How it got the completions: as "texts" or as "messages"."""
     metrics: list[tuple[str, float]]
     """From `log_metric`."""
     columns: dict[str, list[Any]]
     """From `log_extra`: a JSON value for each completion."""
-
-
-@dataclass(frozen=True, kw_only=True, slots=True)
-class Mentions:
-    """The short texts in a function's code and tables, and the names that it reads, each with its place.
-
-    >>> Mentions(texts={"True": "mine.py, line 3"}, names={"hard": "mine.py, line 2"}).locate("level", "hard")
-    'mine.py, line 2'
-    """
-
-    texts: dict[str, str]
-    names: dict[str, str]
-
-    def locate(self, *names: str) -> str | None:
-        """Where the function reads one of these, by its name or as `kwargs["name"]`."""
-        places = (self.names.get(name) or self.texts.get(name) for name in names)
-        return next(filter(None, places), None)
 
 
 class FunctionProcess:
@@ -94,13 +71,9 @@ class FunctionProcess:
             raise
         return required
 
-    def find_mentions(self, timeout_s: float) -> Mentions:
-        """Raises FunctionFailed."""
-        return Mentions(**self._ask("scan", (), "server", timeout_s))
-
-    def call(self, arguments: tuple[Any, ...], timeout_s: float) -> Reply:
-        """Calls the function with the arguments of `Caller.call`. Raises FunctionFailed."""
-        return Reply(**self._ask("call", arguments, "remote", timeout_s))
+    def call(self, arguments: dict[str, Any], timeout_s: float) -> Reply:
+        """Calls the function with these keyword arguments. Raises FunctionFailed."""
+        return Reply(**self._ask("call", (arguments,), "remote", timeout_s))
 
     def kill(self) -> None:
         """Ends the process, with those that the function has started."""
@@ -121,7 +94,7 @@ class FunctionProcess:
             self.kill()
             raise FunctionFailed(f"its process ended with exit code {self._process.returncode}") from None
         if error is not None:
-            raise FunctionRaised(visible(error))
+            raise FunctionFailed(visible(error))
         return value
 
 

@@ -19,8 +19,7 @@ from conf.schema.reward import LOST_LIMIT, RewardConfig
 from conf.terminal import visible
 from rewards.carriers import Answer, RewardResult, SqlTask
 from rewards.functions.advice import SIGNATURE, add_remedy, advise_verl
-from rewards.functions.arguments import ALWAYS_GIVEN, Call, Convention, Sampled, TrainingState, build_call
-from rewards.functions.conventions import ConventionChooser
+from rewards.functions.arguments import ALWAYS_GIVEN, Call, Sampled, TrainingState, build_call
 from rewards.functions.process import FunctionFailed, FunctionHung, FunctionProcess, Reply
 from rewards.sql.schema import DatabaseUnreadable
 
@@ -57,24 +56,22 @@ class _Function:
     def __init__(self, spec: FunctionSpec, config: RewardConfig) -> None:
         self.spec, self._config = spec, config
         self.form: str | None = None
-        """That of its last reply."""
+        """That of the last call for which it returned values."""
         self._subject = f"reward function {spec.name}"
         self._thread = ThreadPoolExecutor(max_workers=1, thread_name_prefix="reward-function")
         self._process: FunctionProcess | None = None
-        self._chooser: ConventionChooser | None = None
         self._closed = False
         self._noted: set[str] = set()
         self._failures = 0
         self._hangs: list[float] = []
         """When it hung, since it last returned."""
 
-    async def fetch(self, call: Call, state: TrainingState) -> Reply | str:
+    async def fetch(self, call: Call) -> Reply | str:
         """The values of a group, or a sentence that says why there are none."""
-        release = state.releases.get(self.spec.name)
         try:
-            reply, notes = await asyncio.wrap_future(self._thread.submit(self._call, call, release, time.monotonic()))
+            reply, notes = await asyncio.wrap_future(self._thread.submit(self._call, call, time.monotonic()))
         except FunctionFailed as error:
-            why = f"the {self._subject} failed: {add_remedy(self.spec, str(error))}"
+            why = f"the {self._subject} failed: {add_remedy(self.spec, str(error), call.form)}"
             if not self._failures:
                 report("reward_component_lost", self._subject, why)
             self._failures += 1
@@ -86,7 +83,7 @@ class _Function:
         for note in sorted(notes - self._noted):
             logger.warning(visible(f"the {self._subject} {note}"))
         self._noted |= notes
-        self.form = reply.form
+        self.form = call.form
         return reply
 
     def close(self) -> None:
@@ -95,25 +92,19 @@ class _Function:
         if self._process is not None:
             self._process.kill()
 
-    def _call(self, call: Call, release: str | None, queued_at: float) -> tuple[Reply, set[str]]:
+    def _call(self, call: Call, queued_at: float) -> tuple[Reply, set[str]]:
         timeout_s = self._config.remote.timeout_s
         # Otherwise a function that always hangs would use up its time limit for every group of the step.
         if len(self._hangs) >= LOST_LIMIT and queued_at < self._hangs[-1]:
             raise FunctionHung(f"{len(self._hangs)} calls took longer than reward.remote.timeout_s={timeout_s:g}")
         try:
             process = self._start()
-            if self._chooser is None:
-                mentions = process.find_mentions(self._config.server.timeout_s)
-                self._chooser = ConventionChooser(self._invoke, mentions, release)
-            reply = self._chooser.fetch(call)
+            reply = process.call(call.arguments, timeout_s)
         except FunctionHung:
             self._hangs.append(time.monotonic())
             raise
         self._hangs.clear()
-        return reply, process.notes | self._chooser.notes
-
-    def _invoke(self, call: Call, convention: Convention) -> Reply:
-        return self._start().call(call.build(convention), self._config.remote.timeout_s)
+        return reply, process.notes
 
     def _start(self) -> FunctionProcess:
         if self._process is None or not self._process.alive:
@@ -151,7 +142,7 @@ class RewardFunctions:
         except (DatabaseUnreadable, OSError) as error:
             why = f"the database cannot be given to reward.functions: {error}"
             return tuple(_make_unscorable(result, self._functions[0].spec.component, why) for result in results)
-        replies = await asyncio.gather(*(function.fetch(call, self.state) for function in self._functions))
+        replies = await asyncio.gather(*(function.fetch(call) for function in self._functions))
         returned = []
         for function, reply in zip(self._functions, replies, strict=True):
             if isinstance(reply, str):

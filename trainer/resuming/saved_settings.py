@@ -19,7 +19,6 @@ from conf.errors import ConfigError
 from conf.explain import explain_validation, fields_at
 from conf.functions import parse_function
 from conf.hub_data import on_hub
-from conf.migration import WHEN_ABSENT as WHEN_ABSENT
 from conf.options import chosen_groups, flat, groups, option_values, settings_of
 from conf.paths import kinds, split_checkpoint
 from conf.schema.base import Kind

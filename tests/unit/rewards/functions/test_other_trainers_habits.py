@@ -67,16 +67,11 @@ def find_remedy(pattern, row, entry):
     return re.search(pattern, str(refused.value))[1]
 
 
-def test_a_function_that_joins_texts_gets_texts_from_a_chat():
-    write("mine.py", TAGGED.replace("in one", "in '<think>' + one"))
-    assert call(TASK | {"prompt": CHAT}) == [1, 0]
-
-
 @pytest.mark.parametrize(
     "values",
-    ["level[0] == 3, hard[0]", "int(level[0]) == 3, hard[0].lower() == 'true'", "code[0] == '007', len(note[0])"],
+    ["level[0] == 3, hard[0]", "code[0] == '007', len(note[0])"],
 )
-def test_cells_are_typed_unless_the_function_reads_texts(values):
+def test_cells_are_typed_and_codes_stay_texts(values):
     write("mine.py", f"def own(level, hard, code, note): return [{values}]")
     assert call(f"question,sql,database,level,hard,code,note\nHow many?,{GOLD},{DATABASE},3,False,007,\n") == [1, 0]
 

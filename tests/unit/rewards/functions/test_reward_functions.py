@@ -92,11 +92,19 @@ async def own(prompts, completions, completion_ids, trainer_state, level, rare, 
     assert issubclass(RewardClient, SampledScoring)
 
 
-@pytest.mark.parametrize("task", [TASK, CHAT])
-@pytest.mark.parametrize("text", ["one[0]['content']", "one.strip()"])
-def test_a_function_gets_the_form_for_which_it_was_written(task, text):
+@pytest.mark.parametrize(("task", "text"), [(TASK, "one.strip()"), (CHAT, "one[0]['content']")])
+def test_a_function_gets_the_form_of_its_row(task, text):
     config = of_code(LENGTH.replace("len(one)", f"len({text})"))
     assert list(map(totals, join(config, [task, task]))) == [[11.0, 9.0]] * 2
+
+
+@pytest.mark.parametrize(
+    ("task", "text", "told"), [(CHAT, "one.strip()", "as a list of messages"), (TASK, "one[0]['content']", "as a text")]
+)
+def test_a_function_for_the_other_form_is_unscorable_and_told_what_it_gets(task, text, told):
+    (results,) = join(of_code(LENGTH.replace("len(one)", f"len({text})")), [task])
+    assert totals(results) == [None, None]
+    assert f"It gets each completion {told}" in results[0].error
 
 
 @pytest.mark.parametrize(
