@@ -118,7 +118,7 @@ def add_job(address: str, run: Path) -> None:
     """The service knows a run by its job."""
     service, package = ServiceConnection(address, has_answered=True), b"never started"
     digest = hashlib.sha256(package).hexdigest()
-    service.ask("PUT", f"/api/uploads/{digest}", body=lambda: iter([package]))
+    service.ask("PUT", f"/api/uploads/{digest}", content=package)
     job = {
         "module": "trainer",
         "arguments": [],

@@ -10,9 +10,9 @@ from contextlib import contextmanager
 from functools import cached_property
 from typing import TYPE_CHECKING, Any, TypeVar
 
-from conf.errors import QuorumError, first_line
+from conf.errors import ConfigError, QuorumError, first_line
 from conf.web.access import usable_token
-from conf.web.address import keep_from_proxy
+from conf.web.address import is_loopback
 from conf.web.cluster_token import read_token
 
 if TYPE_CHECKING:
@@ -20,10 +20,12 @@ if TYPE_CHECKING:
 
 CONNECT_S, SILENCE_S = 10.0, 60.0
 PATIENCE_S = 60.0
-"""How long a request is repeated after the service has answered once, seconds."""
+"""How long a request is repeated after it has broken, if the service has answered before, seconds."""
 PAUSE_S = 1.0
 RESTART_S = 1800.0
 """How long `poll_service` waits for a head that restarts, seconds."""
+VERSION_HEADER = "Quorum-Version"
+"""In it a client states its version."""
 _PROXY_FAILURES = (502, 503, 504)
 News = TypeVar("News")
 
@@ -53,13 +55,14 @@ class ServiceConnection:
         given = {name: value for name, value in parameters.items() if value is not None}
         return self.ask("GET", route, params=given)
 
-    def ask(self, method: str, route: str, *, body: Callable[[], Iterator[bytes]] | None = None, **options: Any) -> Any:
-        """The JSON of the reply. `body` makes the pieces of a streamed request, anew for each try."""
-        limit = time.monotonic() + PATIENCE_S
+    def ask(self, method: str, route: str, **options: Any) -> Any:
+        """The JSON of the reply."""
+        limit = None
         while True:
             try:
-                return self.ask_once(method, route, content=body() if body else None, **options)
+                return self.ask_once(method, route, **options)
             except ServiceUnavailable:
+                limit = limit or time.monotonic() + PATIENCE_S
                 if not self._has_answered or time.monotonic() > limit:
                     raise
             time.sleep(PAUSE_S)
@@ -98,15 +101,26 @@ class ServiceConnection:
 
     @cached_property
     def _client(self) -> "httpx.Client":
-        import httpx  # a command that turns out to speak with Ray does not need it
+        import httpx  # slow to import
 
         token = usable_token("RAY_AUTH_TOKEN", {"RAY_AUTH_TOKEN": read_token() or ""})
-        keep_from_proxy(self.address)
-        return httpx.Client(
-            headers={"Authorization": f"Bearer {token}"} if token else {},
-            timeout=httpx.Timeout(SILENCE_S, connect=CONNECT_S),
-            limits=httpx.Limits(max_keepalive_connections=0),  # so nothing is left to close
-        )
+        certificates = httpx.create_ssl_context()
+        certificates.load_default_certs()  # a company's own authority is among the system's
+        variable, proxy = _find_proxy(self.address) or ("", None)
+        try:
+            return httpx.Client(
+                headers={VERSION_HEADER: read_version()} | ({"Authorization": f"Bearer {token}"} if token else {}),
+                timeout=httpx.Timeout(SILENCE_S, connect=CONNECT_S),
+                limits=httpx.Limits(max_keepalive_connections=0),  # so nothing is left to close
+                verify=certificates,
+                proxy=proxy,
+                trust_env=False,
+            )
+        except (ImportError, ValueError, httpx.InvalidURL) as error:
+            raise ConfigError(
+                f"{variable} names a proxy that cannot be used for {self.address}: add that host to NO_PROXY, name an "
+                "HTTP proxy, or for socks5:// install httpx[socks]"
+            ) from error
 
     def _explain(self, reply: "httpx.Response") -> QuorumError:
         status = reply.status_code
@@ -118,8 +132,41 @@ class ServiceConnection:
         try:
             detail = reply.json()["detail"]
         except (ValueError, LookupError, TypeError):
+            if status == 413:
+                return ServiceRefused(
+                    f"a proxy on the way to {self.address} limits the size of a request (status 413): lift that limit, "
+                    "in nginx with `client_max_body_size 0`",
+                    status,
+                )
             return ServiceRefused(f"{self.address} is not a trainer service of Quorum (status {status})", status)
         return ServiceRefused(str(detail), status)
+
+
+def read_version() -> str:
+    """The version of this installation of Quorum."""
+    from importlib import metadata  # slow to import
+
+    return metadata.version("quorum-sql")
+
+
+def describe_versions(*, client: str, service: str) -> str:
+    return (
+        f"the client has Quorum {client}, and the trainer service has {service}. A job runs the client's code with the "
+        "cluster's libraries, so install one version everywhere (docs/jobs.md#upgrade-it)"
+    )
+
+
+def _find_proxy(address: str) -> tuple[str, str] | None:
+    """The variable that names a proxy for this address, and its value. httpx would also open those of other addresses,
+    and fail on one that it cannot use.
+    """
+    from urllib.request import getproxies, proxy_bypass  # slow to import
+
+    proxies, (scheme, _, rest) = getproxies(), address.partition("://")
+    kind = scheme if scheme in proxies else "all"
+    if kind not in proxies or is_loopback(address) or proxy_bypass(rest.partition("/")[0]):
+        return None
+    return f"{kind.upper()}_PROXY", proxies[kind] if "://" in proxies[kind] else f"http://{proxies[kind]}"
 
 
 def poll_service(ask: Callable[[], News], tell: Callable[[str], None]) -> Iterator[News]:

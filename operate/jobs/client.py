@@ -105,17 +105,22 @@ class JobInfo:
         return name in (self.id, self.run)
 
 
+def check_address(address: str) -> str:
+    """Returns the address of a cluster without a slash at its end. Raises JobsUnavailable."""
+    if "@" in address:
+        raise JobsUnavailable(f"the address of the dashboard: {NO_PASSWORD}")
+    if not address.startswith(("http://", "https://")):
+        raise JobsUnavailable(
+            f"{address} is not the address of a Ray dashboard or a trainer service: write http://HEAD:8266"
+        )
+    return address.rstrip("/")
+
+
 class JobsClient:
     """The jobs of one cluster, by the address of its dashboard."""
 
-    def __init__(self, address: str, *, expected: str = "Ray Jobs API") -> None:
-        """`expected` names what should answer there, for the message if nothing does."""
-        self._expected = expected
-        if "@" in address:
-            raise JobsUnavailable(f"the address of the dashboard: {NO_PASSWORD}")
-        if not address.startswith(("http://", "https://")):
-            raise JobsUnavailable(f"{address} is not the address of a Ray dashboard: write http://HEAD:8265")
-        self.address = address.rstrip("/")
+    def __init__(self, address: str) -> None:
+        self.address = check_address(address)
 
     def jobs(self) -> list[JobInfo]:
         """Submitted jobs, oldest first. Raises JobsUnavailable."""
@@ -214,7 +219,7 @@ class JobsClient:
             raise JobsUnavailable(f"{self.address} is not a dashboard of Ray") from error
         except (OSError, ValueError) as error:
             reason = first_line(error, otherwise="it does not say why")
-            raise JobsUnavailable(f"no {self._expected} answers at {self.address}: {reason}") from error
+            raise JobsUnavailable(f"no Ray Jobs API answers at {self.address}: {reason}") from error
 
     @cached_property
     def _ray(self) -> Any:

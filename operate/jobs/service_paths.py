@@ -11,7 +11,9 @@ from conf.errors import ConfigError
 from conf.paths import MODELS, absolute, path_settings, split_checkpoint
 from conf.web.run_address import names_run, parse_run_address
 from operate.jobs.inputs import JobConfig, Paths, gather_inputs
+from operate.jobs.sent_files import hash_file
 from operate.jobs.service_client import ServiceClient
+from operate.jobs.uploader import Uploader
 from records.project_paths import find_project
 
 _WRITTEN = ("run.dir", "run.index", "sft.cache", "output")
@@ -57,9 +59,12 @@ def place_on_head(config: JobConfig, service: ServiceClient) -> HeadPaths:
         for name, value in path_settings(config).items()
         if name in _WRITTEN or value.startswith(_CACHES) or (name == _STORE and not os.path.exists(here[name]))
     }
+    uploader = Uploader(service)
     try:
-        inputs = gather_inputs(config, left_out=outputs.keys(), is_shared=service.shares)
-        digest = service.send_inputs(inputs.files) if inputs.paths else None
+        inputs = gather_inputs(config, left_out=outputs.keys(), is_shared=uploader.is_shared)
+        uploader.check_sizes(inputs.files.values())
+        sent = {place: hash_file(file) for place, file in inputs.files.items()}
+        digest = uploader.send_inputs(sent) if inputs.paths else None
     except OSError as error:
         raise ConfigError(f"{error.filename} cannot be sent: {error.strerror}") from error
     return HeadPaths(settings=outputs | inputs.write_settings(f"{folder}/inputs/{digest}"), inputs=digest)

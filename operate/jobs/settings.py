@@ -91,7 +91,7 @@ def take_address(overrides: Sequence[str]) -> tuple[str | None, list[str]]:
         raise ConfigError(f"cluster.address: {NO_PASSWORD}")
     if address is not None and not address.startswith(("http://", "https://")):
         raise ConfigError(
-            f"cluster.address={address}: jobs are submitted to the head's dashboard, such as http://HEAD:8265"
+            f"cluster.address={address}: jobs are submitted to the trainer service, such as http://HEAD:8266"
         )
     return address, others
 
@@ -165,7 +165,7 @@ def _place_without_service(config: "JobConfig", base: Path | None) -> "Paths":
             f"{', '.join(relative)}: a relative path means another place on each machine: make it absolute, "
             "or give --base FOLDER, a folder that every machine of the cluster sees"
             + "; without such a folder, set run.dir=s3://BUCKET/FOLDER" * isinstance(config, TrainConfig)
-            + ". A trainer service would take the files, but none answers at cluster.address with your token"
+            + ". This is Ray's own address: the trainer service, usually on port 8266, would take the files"
         )
     return relative
 

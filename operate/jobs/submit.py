@@ -153,6 +153,8 @@ def submit(
 
 def submit_to_service(service: ServiceClient, *, python: str, module: str, settings: JobSettings) -> str:
     """Returns the job's id when the service has recorded it. Raises SubmitFailed, PackageTooLarge."""
+    from operate.jobs.uploader import Uploader  # slow to import
+
     identity = name_job(settings.name)
     with tempfile.TemporaryDirectory(prefix="quorum-package-") as scratch:
         package = Path(scratch, "source")
@@ -167,7 +169,7 @@ def submit_to_service(service: ServiceClient, *, python: str, module: str, setti
                 results=settings.folder,
                 submitter=name_submitter(),
                 code=code_version(CONF.parent),
-                package=service.send_file(_zip_folder(package)),
+                package=Uploader(service).send_file(_zip_folder(package)),
                 inputs=settings.inputs,
                 service=service.address,
                 after=settings.after,

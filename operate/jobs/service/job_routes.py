@@ -15,11 +15,13 @@ from operate.jobs.service.messages import (
     JobList,
     JobView,
     LogPart,
+    MissingFiles,
     Name,
     Order,
     Shared,
     State,
     Submission,
+    WantedFiles,
 )
 from operate.jobs.service.queue import JobQueue
 from operate.jobs.service.store import JobRecord
@@ -43,7 +45,8 @@ def add_job_routes(app: FastAPI, queue: JobQueue, dispatcher: Dispatcher) -> Non
     @app.put("/api/jobs/{job}", tags=["jobs"])
     def submit_job(job: Name, submission: Submission) -> JobView:
         """Records a job under an id of the submitter's choice. The same request again changes nothing."""
-        return view(queue.submit(job, submission))
+        with queue.uploads.submitting(submission):
+            return view(queue.submit(job, submission))
 
     @app.get("/api/jobs/{job}", tags=["jobs"])
     def read_job(job: str) -> JobView:
@@ -100,9 +103,10 @@ def add_upload_routes(app: FastAPI, queue: JobQueue) -> None:
         return about
 
     @app.post("/api/inputs/missing", tags=["uploads"])
-    def list_missing_files(wanted: Digests) -> Digests:
-        """Those of the files that nobody has uploaded yet."""
-        return Digests(digests=uploads.list_missing(wanted.digests))
+    def list_missing_files(wanted: WantedFiles) -> MissingFiles:
+        """Those of the files that the service lacks. It refuses them if its disk has no room for them."""
+        received = uploads.expect(wanted.digests, wanted.sizes)
+        return MissingFiles(digests=list(received), received=received)
 
     @app.post("/api/inputs/shared", tags=["uploads"])
     def compare_files(stamps: FileStamps) -> Shared:
@@ -110,10 +114,10 @@ def add_upload_routes(app: FastAPI, queue: JobQueue) -> None:
         return Shared(shared=has_same_files(stamps.files))
 
     @app.put(UPLOADS + "{digest}", tags=["uploads"], openapi_extra={"requestBody": _BYTES})
-    async def upload_file(digest: Digest, request: Request) -> Digests:
-        """Keeps a file if it arrives whole, and is within the limit that /api/version states."""
+    async def upload_file(digest: Digest, request: Request, offset: Annotated[int, Query(ge=0)] = 0) -> Digests:
+        """Takes a file, or its rest from the byte `offset` on, within the limit that /api/version states."""
         try:
-            await uploads.receive(digest, request.stream(), int(request.headers.get("content-length", 0)))
+            await uploads.receive(digest, request.stream(), int(request.headers.get("content-length", 0)), offset)
         except ClientDisconnect:
             raise HTTPException(400, "the file did not arrive whole") from None
         return Digests(digests=[digest])

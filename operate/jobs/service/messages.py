@@ -2,9 +2,10 @@
 
 from typing import Annotated, Literal
 
-from pydantic import AfterValidator, BaseModel, ConfigDict, Field
+from pydantic import AfterValidator, BaseModel, ConfigDict, Field, NonNegativeInt
 
 from conf.web.run_address import NAME
+from operate.jobs.resuming import TRAININGS
 
 Kind = Literal["training", "benchmark", "other"]
 Status = Literal["PENDING", "RUNNING", "SUCCEEDED", "FAILED", "STOPPED"]
@@ -54,10 +55,11 @@ class Submission(Message):
     code: Label
     """The version of the source code."""
     package: Digest
-    """An uploaded zip file with the source code and the reward functions."""
+    """An uploaded zip file with the source code."""
     inputs: Digest | None = None
     """An uploaded JSON object that maps the relative path of each input file to its digest. The service lays these
-    files out in `inputs/DIGEST` of its folder."""
+    files out in `inputs/DIGEST` of its folder. Only its own user may read them, unless the entry `.readers.json` names
+    others (operate/jobs/readers.py)."""
     service: Label
     """The address at which the submitter reaches the service, for the commands in the job's log."""
     after: tuple[Name, ...] = ()
@@ -67,7 +69,7 @@ class Submission(Message):
 
     @property
     def kind(self) -> Kind:
-        if self.module == "trainer":
+        if self.module in TRAININGS:
             return "training"
         return "benchmark" if self.module.startswith("benchmarks.") else "other"
 
@@ -151,6 +153,16 @@ class Shared(Message):
 
 class Digests(Message):
     digests: list[Digest]
+
+
+class WantedFiles(Digests):
+    sizes: dict[Digest, NonNegativeInt] = {}
+    """Their bytes, so that the service can refuse them before they are sent."""
+
+
+class MissingFiles(Digests):
+    received: dict[Digest, int] = {}
+    """For each of them, the bytes that have arrived in a broken upload."""
 
 
 class Problem(Message):

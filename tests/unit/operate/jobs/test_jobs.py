@@ -50,7 +50,7 @@ def test_submitted_jobs_are_listed_oldest_first(api):
 @pytest.mark.parametrize(
     ("arguments", "text", "slow"),
     [
-        (["operate.jobs", "list", "--address", "ADDRESS"], "early", {"ray"}),
+        (["operate.jobs", "list", "--address", "ADDRESS"], "early", {"httpx", "ray"}),
         (["operate.jobs", "--help"], "jobs on a Ray cluster", set()),
         (["conf.front"], "quorum VERB", set()),
     ],
@@ -122,12 +122,12 @@ def test_a_program_that_is_no_dashboard_is_one_sentence(api, monkeypatch, answer
         assert "\n" not in str(told.value)
 
 
-def test_an_address_that_is_given_needs_no_file_of_a_local_head(tmp_path, monkeypatch):
+def test_an_address_that_is_given_needs_no_file_of_a_local_head(api, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     monkeypatch.delenv("RAY_API_SERVER_ADDRESS", raising=False)
     (tmp_path / "runs" / ".cache").mkdir(parents=True)
     (tmp_path / "runs" / ".cache" / "head.json").write_text("damaged")
-    assert operate.jobs.__main__._client("http://head:8265").address == "http://head:8265"
+    assert operate.jobs.__main__._client(api.address).address == api.address
     with pytest.raises(QuorumError, match="is damaged"):
         operate.jobs.__main__._client(None)
 
@@ -164,7 +164,7 @@ def test_relative_paths_are_refused_where_no_folder_is_shared():
 
 
 def test_a_ray_address_takes_no_jobs():
-    with pytest.raises(ConfigError, match="dashboard"):
+    with pytest.raises(ConfigError, match="the trainer service, such as http://HEAD:8266"):
         take_address(["cluster.address=ray://head:10001"])
 
 

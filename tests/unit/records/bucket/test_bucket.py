@@ -39,6 +39,7 @@ from records.model_folder import model_folder, whole_model
 from records.run_folder import LedgerRow, RunFolder, is_open
 from records.trained_run import trained_run
 from rollout.tasks import load_tasks
+from tests.support.commands.jobs_api import serve_jobs_api
 from trainer.command import TrainingCommand
 from trainer.recording.bucket import fetch_run, uploading
 from trainer.recording.last_lines import name_report, suggest_question
@@ -404,8 +405,14 @@ def test_submit_refuses_what_would_not_arrive(runs, project):
     assert Bucket(runs).files() == {}
 
 
-def test_a_submitted_sweep_is_checked_and_compared_in_its_bucket(runs):
-    typed = ["experiment=quickstart", f"run.dir=s3://{runs}", "run.name=one,two", "cluster.address=http://head:8265"]
+@pytest.fixture
+def ray_address(monkeypatch):
+    with serve_jobs_api(monkeypatch) as server:
+        yield server.address
+
+
+def test_a_submitted_sweep_is_checked_and_compared_in_its_bucket(runs, ray_address):
+    typed = ["experiment=quickstart", f"run.dir=s3://{runs}", "run.name=one,two", f"cluster.address={ray_address}"]
     _, sweep = prepare_sweep(typed, None)
     assert list_compare_commands(sweep) == [f"quorum runs --index s3://{runs} compare one two"]
     train(configure(runs), 1)

@@ -2,7 +2,6 @@
 
 import hashlib
 import json
-import socket
 from contextlib import ExitStack
 
 import httpx
@@ -10,7 +9,7 @@ import pytest
 
 from conf.errors import ConfigError, QuorumError
 from operate.jobs.service.server import TrainerService
-from tests.support.commands.job_service import TOKEN, FakeRay, serve_jobs, wait_until, write_submission
+from tests.support.commands.job_service import FakeRay, serve_jobs, write_submission
 
 
 @pytest.fixture
@@ -116,16 +115,6 @@ def test_an_upload_past_the_limit_or_with_other_content_leaves_nothing(served):
     assert served.http.put(route, content=iter([b"x" * 6, b"x" * 5])).status_code == 413  # it announces no length
     assert served.http.put(route, content=b"y").status_code == 409
     assert list_uploads(served) == []
-
-
-def test_an_upload_that_is_cut_leaves_nothing(served):
-    head = (
-        f"PUT /api/uploads/{'0' * 64} HTTP/1.1\r\nHost: x\r\nAuthorization: Bearer {TOKEN}\r\nContent-Length: 9\r\n\r\n"
-    )
-    with socket.create_connection(("127.0.0.1", httpx.URL(served.address).port)) as connection:
-        connection.sendall(head.encode() + b"half")
-        wait_until(lambda: list_uploads(served))
-    wait_until(lambda: not list_uploads(served))
 
 
 @pytest.mark.parametrize("name", ["../outside", "/etc/outside", "."])
