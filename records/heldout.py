@@ -84,7 +84,7 @@ class Evaluated:
     """The database of each of `right` and then of `wrong`; empty if all have the same."""
     shown: tuple[ShownAnswer, ...] = ()
     sampled: dict[str, SampledVerdicts] = field(default_factory=dict)
-    """By task id. Empty with evaluation.n=0, for agents, and in runs of earlier releases."""
+    """By task id. Empty with evaluation.n=0, for agents, and if the row has none."""
 
     @property
     def accuracy(self) -> float:

@@ -49,7 +49,7 @@ def read_parent(run: Path) -> list[Path]:
 
 def pin_to_parent(model: PretrainedModel, run: Path, index: RunIndex) -> PretrainedModel:
     """Returns the model with the checkpoint that its path meant when `run` began, if that may have changed and still
-    exists. Earlier releases recorded it only in the index. Raises RecordsDamaged, IndexUnusable.
+    exists. If the run does not record it, the index may. Raises RecordsDamaged, IndexUnusable.
     """
     named, which = split_checkpoint(Path(model.path))
     is_run = (named / CHECKPOINTS).is_dir()

@@ -58,7 +58,7 @@ def _list_earlier_places(run: Path) -> Iterator[Path]:
     try:
         path, inode = json.loads((run / HOME).read_bytes())
         home = Path(make_absolute(path, run))
-    except (OSError, ValueError, TypeError):  # an earlier release has only written its settings
+    except (OSError, ValueError, TypeError):  # without that file, only its settings say where it was
         if (run / CONFIG).is_file():
             settings = read_settings(run)
             yield Path(settings.saved("run.dir", run.parent), settings.name)

@@ -228,7 +228,7 @@ def _course(path: Path, sft_rows: list[Json], rows: list[Json], config: dict[str
         possible = [one for one in grpo if one.step == step_of(chosen)]
     else:
         possible = list(split_scores(grpo)[-1] if grpo and saved.get("checkpoint.best") else grpo[-1:])
-    # Earlier releases kept no rows of the stage. A stage without a line to imitate is skipped, and then has no time.
+    # A run may have no rows of the stage. A stage without a line to imitate is skipped, and then has no time.
     timed = [row.get("perf/sft_s") for row in rows if "perf/check_s" in row]
     return Course(
         sft=sft,

@@ -1,6 +1,5 @@
 """Runs the trainer service in this process: the HTTP server, and beside it the dispatcher."""
 
-import socket
 import threading
 from collections.abc import Iterator
 from contextlib import ExitStack, closing, contextmanager, suppress
@@ -13,7 +12,7 @@ from conf.events import Lines, listening
 from conf.locks import try_lock
 from conf.terminal import say, terminable
 from conf.web.access import usable_token
-from conf.web.address import address_family, authority, cannot_listen, check_port
+from conf.web.address import authority, open_listener
 from conf.web.cluster_token import read_token
 from operate.jobs.service.app import build_app
 from operate.jobs.service.attempts import Cluster
@@ -23,7 +22,6 @@ from records.index.job_models import OWN_FILES
 
 LAST_REPLIES_S = 5
 """How long a service that is stopped goes on with the requests under way. Clients repeat the others."""
-_OPTIONS = {"host_setting": "--host", "port_setting": "--port"}
 
 
 class TrainerService:
@@ -32,7 +30,7 @@ class TrainerService:
     def __init__(self, folder: Path, cluster: Cluster, *, host: str, port: int, opened: ExitStack) -> None:
         """Port 0 is any free one. Raises QuorumError."""
         token = _require_token()
-        self._socket = opened.enter_context(_listen(host, port))
+        self._socket = opened.enter_context(open_listener(host, port))
         port = self._socket.getsockname()[1]
         self.address = f"http://{authority(host, port)}"
         try:
@@ -90,14 +88,6 @@ def _require_token() -> str:
             "RAY_AUTH_TOKEN or ~/.ray/auth_token, and do not set RAY_AUTH_MODE=disabled"
         )
     return token
-
-
-def _listen(host: str, port: int) -> socket.socket:
-    check_port(host, port, **_OPTIONS)
-    try:
-        return socket.create_server((host, port), family=address_family(host), backlog=1024)
-    except OSError as error:
-        raise cannot_listen(host, port, error, **_OPTIONS) from error
 
 
 @contextmanager
