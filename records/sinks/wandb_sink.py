@@ -1,5 +1,7 @@
 """Weights & Biases as a sink for metrics, completions and held-out answers. wandb is only imported when it is on.
 
+A failure of wandb never ends a run. It gives one warning, and wandb is sent nothing more.
+
 Every row arrives, because our step is a value in the row and the charts' axis. wandb's own step only counts rows: it
 would merge the rows of one step, and drop those of the steps that a resumed run makes again.
 """
@@ -7,13 +9,13 @@ would merge the rows of one step, and drop those of the steps that a resumed run
 import logging
 import os
 import secrets
-from collections.abc import Iterable, Mapping, Sequence
-from contextlib import ExitStack
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from contextlib import ExitStack, contextmanager
 from pathlib import Path
 from types import TracebackType
 from typing import TYPE_CHECKING, Any, Literal, Self
 
-from conf.errors import QuorumError
+from conf.errors import QuorumError, first_line
 from conf.output import replace_text
 from conf.schema.stages import WandbConfig
 from records.files import Json, read_rows
@@ -53,6 +55,7 @@ class WandbSink:
         self._folder = folder
         self._with_axis: set[str] = set()
         self._sft_rows = 0
+        self._has_failed = False
 
     def write(self, row: Row) -> None:
         """The row of an evaluation takes its answers along, which the run's folder has by then."""
@@ -81,11 +84,24 @@ class WandbSink:
     def _log(self, row: Json, prefix: str = "") -> None:
         values = {prefix + key: value for key, value in row.items() if value is not None}
         axis = f"{prefix}step"
-        # By name, because the pattern * of GRPO's axis would also match the keys of the SFT stage.
-        for key in sorted(values.keys() - self._with_axis - {axis}):
-            self._run.define_metric(key, step_metric=axis)
-            self._with_axis.add(key)
-        self._run.log(values)
+        if self._has_failed:
+            return
+        with self._surviving():
+            # By name, because the pattern * of GRPO's axis would also match the keys of the SFT stage.
+            for key in sorted(values.keys() - self._with_axis - {axis}):
+                self._run.define_metric(key, step_metric=axis)
+                self._with_axis.add(key)
+            self._run.log(values)
+
+    @contextmanager
+    def _surviving(self) -> Iterator[None]:
+        try:
+            yield
+        except Exception as error:  # wandb has no class for its failures, such as the end of its process at a stop
+            if not self._has_failed:
+                reason = first_line(error, otherwise=type(error).__name__)
+                logger.warning(f"wandb has failed and gets no more rows ({reason}); {self._folder} has all of them")
+            self._has_failed = True
 
     def close(self) -> None:
         self.__exit__(None, None, None)
@@ -96,7 +112,7 @@ class WandbSink:
     def __exit__(
         self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
     ) -> None:
-        with self._opened:
+        with self._surviving(), self._opened:
             self._run.finish(exit_code=0 if kind is None else 1)
 
 
