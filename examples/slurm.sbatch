@@ -11,13 +11,13 @@
 #SBATCH --time=04:00:00
 #SBATCH --requeue
 #SBATCH --open-mode=append
-#SBATCH --signal=B:USR1@600
+#SBATCH --signal=B:USR1@900
 
 set -euo pipefail
 
 readonly RAY_START_S=300
 readonly STOPPED_BY_SIGTERM=143
-# Half of the warning time is for the current step, and the rest is for the checkpoint.
+# A third of the warning time is for the current step, and the rest is for the checkpoint.
 settings=(checkpoint.grace_s=300 "$@" cluster.address=auto resume=auto)
 # Ray gives its own processes only seconds to start, which a busy node or a slow shared disk can exceed.
 three_tries=(bash -c 'trap exit TERM; "$@" || "$@" || "$@"' ray)

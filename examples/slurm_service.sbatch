@@ -13,7 +13,7 @@
 #SBATCH --time=1-00:00:00
 #SBATCH --requeue
 #SBATCH --open-mode=append
-#SBATCH --signal=B:USR1@300
+#SBATCH --signal=B:USR1@900
 
 set -euo pipefail
 
@@ -116,7 +116,8 @@ start_service() {
     echo "http://$SLURMD_NODENAME:$port" | tee "$folder/address"
 }
 
-# Each training gets a minute to save a checkpoint. The service must have ended, or it would record them as stopped.
+# Trainings get all but a minute of the warning time: checkpoint.grace_s for their step, and the rest for a checkpoint.
+# The service must have ended, or it would record them as stopped.
 interrupt_jobs() {
     python -P - "$dashboard" <<'PYTHON'
 import sys
@@ -124,7 +125,7 @@ import sys
 from operate.jobs.client import JobsClient
 from operate.jobs.shutdown import end_jobs
 
-end_jobs(JobsClient(sys.argv[1]), limit_s=120)
+end_jobs(JobsClient(sys.argv[1]), limit_s=840)
 PYTHON
 }
 

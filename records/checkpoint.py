@@ -13,7 +13,6 @@ that another machine has not yet synced to a shared disk.
 """
 
 import json
-import os
 import re
 import shutil
 from collections.abc import Awaitable, Callable, Iterable, Iterator
@@ -25,9 +24,9 @@ from typing import Any, TypeVar
 from pydantic import FiniteFloat, NonNegativeInt, TypeAdapter, ValidationError
 
 from conf.errors import QuorumError, first_line
-from conf.output import sync_path
+from conf.output import move_into_place, replace_text, sync_tree
 from records.dependents import NEEDED_BY, has_dependents
-from records.files import Json, sync_tree, write_atomically
+from records.files import Json
 
 MANIFEST = "MANIFEST.json"
 STATE = "state.json"
@@ -133,17 +132,16 @@ class CheckpointStore:
             shutil.rmtree(hidden, ignore_errors=True)
             hidden.mkdir(parents=True)
             await write(hidden)
-            write_atomically(hidden / STATE, json.dumps(asdict(state), indent=1))
+            replace_text(hidden / STATE, json.dumps(asdict(state), indent=1))
             files = {str(f.relative_to(hidden)): f.stat().st_size for f in sorted(hidden.rglob("*")) if f.is_file()}
-            sync_tree(hidden)
-            write_atomically(hidden / MANIFEST, json.dumps(asdict(Manifest(step=state.step, files=files)), indent=1))
+            sync_tree(hidden)  # before the manifest, and before a checkpoint of the same step goes
+            replace_text(hidden / MANIFEST, json.dumps(asdict(Manifest(step=state.step, files=files)), indent=1))
             if has_dependents(final):  # a run that begins again writes its step 0 again
                 shutil.copytree(final / NEEDED_BY, hidden / NEEDED_BY)
             if final.is_symlink():
                 final.unlink()
             shutil.rmtree(final, ignore_errors=True)
-            os.rename(hidden, final)
-            sync_path(self._folder)
+            move_into_place(hidden, final)
         except CheckpointFailed as error:
             raise _failed(final, str(error)) from error
         except QuorumError:

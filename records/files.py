@@ -26,7 +26,7 @@ class RecordsNotWritten(QuorumError):
     """The disk of the run folder accepts no more rows."""
 
 
-sync_tree, write_atomically = output.sync_tree, output.replace_text
+sync_tree = output.sync_tree
 
 
 def parse_row(path: Path, number: int, line: bytes) -> Json:

@@ -15,11 +15,12 @@ from pydantic import TypeAdapter, ValidationError
 
 from conf.errors import first_line
 from conf.migration import IDENTITY_FORMAT, migrate_identity
+from conf.output import replace_text
 from conf.schema.data import Taught
 from conf.schema.root import TrainConfig
 from conf.schema.stages import SFT_IRRELEVANT
 from records.digests import SplitDigest, digest_of, files_digest, split_digest, weights_digest
-from records.files import RecordsDamaged, write_atomically
+from records.files import RecordsDamaged
 from records.project_paths import make_relative
 from rollout.prompt.tokenizer import tokenizer_files
 from rollout.tasks import TaskSet
@@ -67,7 +68,7 @@ class Identity:
         """Writes identity.json by rename. It shows the files of a project by their place in it."""
         facts = {name: replace(one, shown=make_relative(one.shown, folder, ".")) for name, one in self.facts.items()}
         values = {"format": IDENTITY_FORMAT, "facts": {name: asdict(one) for name, one in facts.items()}}
-        write_atomically(folder / FILE, json.dumps(values, indent=1) + "\n")
+        replace_text(folder / FILE, json.dumps(values, indent=1) + "\n")
 
 
 def parse_identity(text: bytes) -> Identity:

@@ -7,8 +7,9 @@ elsewhere (records/checkpoint.py).
 
 import fcntl
 import json
+import os
 from collections.abc import Iterable, Iterator, Sequence
-from contextlib import ExitStack, contextmanager, suppress
+from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass
 from functools import lru_cache
 from io import StringIO
@@ -25,15 +26,12 @@ from conf.errors import QuorumError, first_line
 from conf.locks import try_lock
 from conf.migration import migrate_settings
 from conf.output import replace_text
-from conf.reading import EARLIER_READING, READING, Reading
 from records.events import EVENTS, EventFile
 from records.files import Json, RecordsDamaged, RowWriter, read_rows, rewind
 from records.heldout import METRICS, SFT_HELDOUT
-from records.identity import FILE as IDENTITY
 from records.identity import Identity
 from records.metrics import Row
 from records.project_paths import find_project, follow_copy, make_absolute, make_yaml_relative
-from records.stage_marks import BEGUN
 from records.states import FILE as STATES
 from records.summary import RunSummary
 from rewards.acts import gold_reply
@@ -129,6 +127,7 @@ class RunFolder:
         with _writing(path), ExitStack() as opened:
             (path / CHECKPOINTS).mkdir(parents=True, exist_ok=True)
             self._lock = opened.enter_context(_lock(path))
+            self._locked = (path / LOCK).stat()
             if not resume:
                 _refuse_earlier_run(path)
                 for name in (SUMMARY, EVENTS, SFT_METRICS, SFT_HELDOUT):
@@ -151,6 +150,17 @@ class RunFolder:
     @property
     def _writers(self) -> tuple[RowWriter, ...]:
         return self._metrics, self._ledger, self._samples
+
+    @property
+    def is_present(self) -> bool:
+        """False once the folder was deleted or moved, also if another has taken its name."""
+        lock = self.path / LOCK
+        return os.path.exists(lock) and os.path.samestat(self._locked, lock.stat())
+
+    def check_present(self) -> None:
+        """Raises RunFolderError unless `is_present`. Open files would go on taking rows that nobody can read."""
+        if not self.is_present:
+            raise RunFolderError(f"the run folder {self.path} was deleted or moved while the run was going on")
 
     def write_config(self, resolved_yaml: str) -> None:
         """Writes the complete configuration, with a project's files by their place in it. Raises RunFolderError."""
@@ -180,7 +190,8 @@ class RunFolder:
             replace_text(self.path / CUT, cut_lines(entries))
 
     def write(self, row: Row) -> None:
-        """Appends one row to metrics.jsonl. With `close` this makes the folder a metrics sink."""
+        """Appends one row to metrics.jsonl. With `close` this makes the folder a metrics sink. Raises QuorumError."""
+        self.check_present()
         self._metrics.append(row)
 
     def write_ledger(self, row: LedgerRow) -> None:
@@ -347,14 +358,6 @@ def read_dropped(run: Path) -> list[Dropped]:
         return TypeAdapter(list[Dropped]).validate_python(list(read_rows(file))) if file.is_file() else []
     except ValidationError as error:
         raise RecordsDamaged(f"{file} is damaged ({first_line(error, otherwise='')}): remove it") from error
-
-
-def read_run_reading(path: Path) -> Reading | None:
-    """The reading of tables with which a run began; None if it has written neither its identity nor its SFT stage."""
-    for name in (IDENTITY, BEGUN):
-        with suppress(OSError, ValueError, AttributeError):  # a resume reports a damaged file
-            return READING if json.loads((path / name).read_bytes()).get("reading") == READING else EARLIER_READING
-    return None
 
 
 def has_rows(path: Path) -> bool:

@@ -207,9 +207,9 @@ class CheckpointConfig(Section):
     whole weights."""
     keep: PositiveInt = 2
     """Number of newest checkpoints to keep. The one that the running engines started from is kept too."""
-    grace_s: PositiveFloat = 25.0
-    """After SIGTERM, longest wait for the current step, seconds. Choose less than the cluster's own grace period. A
-    step that takes longer is given up, and the last checkpoint remains."""
+    grace_s: PositiveFloat = 300.0
+    """After SIGTERM, longest wait for the current step of SFT or GRPO, seconds. A step that takes longer is given up,
+    and the last checkpoint remains. The time to write the new checkpoint does not count."""
     on_failure: Literal["stop", "continue"] = "stop"
     """What a run does when a checkpoint cannot be written, for example because the disk is full. Earlier checkpoints
     stay intact."""

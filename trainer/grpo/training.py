@@ -16,10 +16,10 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from conf.events import report
+from conf.output import replace_text
 from conf.schema.root import TrainConfig
 from conf.schema.stages import CheckpointConfig
 from records.checkpoint import STREAM, Checkpoint, CheckpointFailed, CheckpointStore, RunState
-from records.files import write_atomically
 from records.group_metrics import wrong_metrics
 from records.heldout import HeldoutHistory
 from records.identity import Identity
@@ -339,7 +339,7 @@ class Training:
             await self._write_policy(folder, step)
             if self.config.reward.memory.enabled and self._start is None:
                 await self.services.rewards.save(str((folder / "memory.sqlite").resolve()))
-            write_atomically(folder / STREAM, json.dumps(self.data.stream.state_dict()))
+            replace_text(folder / STREAM, json.dumps(self.data.stream.state_dict()))
             self.identity.write(folder)
             self.folder.sync()
 
@@ -350,7 +350,7 @@ class Training:
             seed=self.config.seed,
             wall_s=time.monotonic() - self.started,
         )
-        with self.clock.stage("checkpoint"):
+        with self.clock.stage("checkpoint"), self.preemption.saving():
             try:
                 await self.checkpoints.save(state, write)
                 self.saved = step

@@ -14,13 +14,15 @@ from pydantic import TypeAdapter, ValidationError
 
 from conf.errors import first_line
 from conf.migration import IDENTITY_FORMAT
+from conf.output import replace_text
 from conf.schema.root import TrainConfig
 from records.digests import weights_digest
-from records.files import RecordsDamaged, write_atomically
+from records.files import RecordsDamaged
 from records.identity import DATA_FACTS, Fact, Facts, Identity, differences, parse_identity
 from records.stage_marks import BEGUN, CONTINUED, unfinished
 from rollout.tasks import TaskSet
-from trainer.sft.cache import find_stage_name, stages
+from trainer.sft.cache import content_hash, stages
+from trainer.sft.torn import discard_if_torn, find_torn_file
 from trainer.sft.warmup_hash import warmup_hash
 
 FILE = BEGUN
@@ -37,19 +39,23 @@ class BegunStage:
 
     def write(self, run: Path) -> None:
         """Writes sft_stage.json by rename."""
-        write_atomically(run / FILE, json.dumps(asdict(self) | {"format": IDENTITY_FORMAT}, indent=1) + "\n")
+        replace_text(run / FILE, json.dumps(asdict(self) | {"format": IDENTITY_FORMAT}, indent=1) + "\n")
 
 
 def stage_name(config: TrainConfig, tasks: TaskSet, run: Path, facts: Facts) -> tuple[str, bool]:
-    """The stage's folder in sft.cache, and whether that is the finished stage with which the run began.
+    """The stage's folder in sft.cache, and whether that is the finished stage with which the run began. A torn
+    stage is removed.
 
-    `facts` are the run's identity. Raises RecordsDamaged, and the errors of `find_stage_name`.
+    `facts` are the run's identity. Raises RecordsDamaged, and the errors of `content_hash`.
     """
     cache = Path(config.sft.cache)
     began = _recorded_name(run, facts, tasks) if config.resume == "auto" else None
-    if began is not None and (cache / began).is_dir():
-        return began, True
-    today = find_stage_name(config, tasks)
+    if began is not None:
+        discard_if_torn(cache / began)
+        if (cache / began).is_dir():
+            return began, True
+    today = content_hash(config, tasks)
+    discard_if_torn(cache / today)
     if began is None:
         return today, False
     first = began.removesuffix(CONTINUED)
@@ -89,7 +95,8 @@ def _read_stage(file: Path) -> BegunStage:
 
 def stage_with(weights: Fact, cache: Path) -> Path | None:
     """The stage that has the weights of a run's identity; None if it is gone. Raises WeightsUnreadable."""
-    found = (folder for folder in _places(weights, cache) if weights_digest(folder) == weights.value)
+    whole = (folder for folder in _places(weights, cache) if find_torn_file(folder) is None)
+    found = (folder for folder in whole if weights_digest(folder) == weights.value)
     return next((folder.resolve() for folder in found), None)
 
 

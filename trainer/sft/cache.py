@@ -66,9 +66,6 @@ def content_hash(config: TrainConfig, tasks: TaskSet) -> str:
     return hashlib.sha256(f"{name} {_digest_model(Path(config.model.path))}".encode()).hexdigest()[:20]
 
 
-find_stage_name = content_hash
-
-
 def _digest_model(folder: Path) -> str:
     """The digest of every file that a stage reads or copies, each read completely."""
     others = files_digest(folder, ["config.json", GENERATION, *tokenizer_files(folder)])

@@ -1,6 +1,6 @@
-"""What the SFT stage adds to the loop of transformers' Trainer: reports, a trial pass, and decisions by the clock.
+"""What the SFT stage adds to the loop of transformers' Trainer: reports, a trial pass, decisions by the clock, a stop.
 
-Every rank runs them. They read only the trainer's clock, which is the same on all ranks, so all decide alike.
+Every rank runs them. The trainer's clock and its view of a stop are the same on all ranks, so all decide alike.
 """
 
 from collections.abc import Callable, Sequence
@@ -9,8 +9,9 @@ from typing import TYPE_CHECKING, Any
 from transformers import EarlyStoppingCallback, TrainerCallback
 
 from conf.schema.stages import SftConfig as Settings
+from trainer.preemption import Preempted
 from trainer.sft.example import Example
-from trainer.sft.progress import ACCURACY, SftProgress
+from trainer.sft.progress import ACCURACY, Activity, SftProgress, StopChannel
 
 if TYPE_CHECKING:
     from trainer.sft.trainer import PackedTrainer
@@ -99,6 +100,43 @@ class SaveByTime(TrainerCallback):
     def on_save(self, args: Any, state: Any, control: Any, **keywords: Any) -> None:
         now = self._clock()
         self._due = now + max(SAVE_EVERY_S, (now - self._last_work) / SAVE_SHARE)
+
+
+class SaveAndStop(TrainerCallback):
+    """At the run's request, saves a checkpoint after the present step and its evaluation, and raises Preempted. A last
+    step ends the stage as usual.
+    """
+
+    def __init__(self, channel: StopChannel, trainer: "PackedTrainer") -> None:
+        self._channel, self._trainer = channel, trainer
+        self._has_begun = False
+
+    def on_step_begin(self, args: Any, state: Any, control: Any, **keywords: Any) -> None:
+        if not self._has_begun:
+            self._has_begun = True
+            self._channel.send(Activity.TRAINING)
+
+    def on_step_end(self, args: Any, state: Any, control: Any, **keywords: Any) -> None:
+        if self._must_stop(control):
+            control.should_save = control.should_log = True
+        if not control.should_evaluate:
+            self._announce_saving(control)
+
+    def on_evaluate(self, args: Any, state: Any, control: Any, **keywords: Any) -> None:
+        self._announce_saving(control)
+
+    def _announce_saving(self, control: Any) -> None:
+        if control.should_save or control.should_training_stop:
+            self._channel.send(Activity.SAVING)
+
+    def on_save(self, args: Any, state: Any, control: Any, **keywords: Any) -> None:
+        if self._must_stop(control):
+            raise Preempted(f"stopped by SIGTERM in its SFT stage, after saving step {state.global_step}")
+        if not control.should_training_stop:  # what follows the last step is saving too
+            self._channel.send(Activity.TRAINING)
+
+    def _must_stop(self, control: Any) -> bool:
+        return not control.should_training_stop and self._trainer.holds_on_any_rank(self._channel.is_requested())
 
 
 class Patience(EarlyStoppingCallback):

@@ -1,7 +1,8 @@
 """The checkpoints of an unfinished SFT stage. They lie on the driver's machine, wherever the ranks are.
 
 A checkpoint has the files that transformers' Trainer writes for one process, with whole float32 tensors. So any number
-of ranks can go on from it. It appears by rename, and only the newest and the best one are kept. Imports no torch.
+of ranks can go on from it. It appears by rename when it is on the disk, and only then do the others go, except the best
+one. Imports no torch.
 """
 
 import secrets
@@ -12,6 +13,7 @@ from pathlib import Path
 
 from conf.output import move_into_place
 from rewards.ray_files import call_at_driver, fetch_folder, writing_for_driver
+from trainer.sft.torn import find_torn_file
 
 STATE, WEIGHTS, OPTIMIZER, SCHEDULER = "trainer_state.json", "model.safetensors", "optimizer.pt", "scheduler.pt"
 _INCOMING = ".incoming-"
@@ -21,15 +23,20 @@ def name_checkpoint(place: Path, step: int) -> Path:
     return place / f"checkpoint-{step}"
 
 
+def parse_step(checkpoint: Path) -> int:
+    return int(checkpoint.name.rpartition("-")[2])
+
+
 def name_incoming(place: Path) -> Path:
     """A new folder for what a rank writes. One on a machine that was given up may still be writing too."""
     return place / f"{_INCOMING}{secrets.token_hex(8)}"
 
 
 def last_checkpoint(place: Path) -> Path | None:
-    """The newest complete one. Earlier releases wrote it in place, with its state file last."""
-    whole = [file.parent for file in place.glob(f"checkpoint-*/{STATE}")]
-    return max(whole, key=lambda folder: int(folder.name.rpartition("-")[2]), default=None)
+    """The newest whole one."""
+    folders = [file.parent for file in place.glob(f"checkpoint-*/{STATE}")]
+    folders.sort(key=parse_step, reverse=True)
+    return next((folder for folder in folders if find_torn_file(folder) is None), None)
 
 
 def fetch_last_checkpoint(place: Path) -> str | None:
@@ -51,7 +58,7 @@ def writing_checkpoint(place: Path, step: int, *, best_step: int | None) -> Iter
 def _commit(incoming: Path, step: int, best_step: int | None) -> None:
     place = incoming.parent
     newest = name_checkpoint(place, step)
-    shutil.rmtree(newest, ignore_errors=True)  # the half of one, by an earlier release
+    shutil.rmtree(newest, ignore_errors=True)  # a torn one
     move_into_place(incoming, newest)
     kept = {newest} if best_step is None else {newest, name_checkpoint(place, best_step)}
     for folder in {*place.glob("checkpoint-*"), *place.glob(f"{_INCOMING}*")} - kept:

@@ -4,7 +4,8 @@ from collections.abc import Sequence
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 from pathlib import Path
-from queue import SimpleQueue
+from queue import Empty, SimpleQueue
+from threading import Event
 from typing import TYPE_CHECKING, Any
 
 from conf.imports import hide_module, import_for_text
@@ -18,7 +19,7 @@ from rollout.weights.transport import sends_adapters
 from trainer.learner.actor import import_deepspeed
 from trainer.learner.allocator import set_up_allocator
 from trainer.learner.spec import Rendezvous
-from trainer.sft.progress import MemoryChannel
+from trainer.sft.progress import MemoryChannel, StopChannel
 from trainer.weights.sender import WeightSender
 from trainer.workers.services import can_expand_segments, weight_sender
 
@@ -27,6 +28,9 @@ if TYPE_CHECKING:
 
     from trainer.learner.storage import HostCopies
     from trainer.sft.stage import StageInputs
+
+POLL_S = 1.0
+"""Longest wait for a message. The actor handles one call at a time, and a request to stop must get its turn."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -85,6 +89,7 @@ class SftProcess:
         self._on_host: HostCopies | None = None
         self._messages: SimpleQueue[Any] = SimpleQueue()
         self._accuracies: SimpleQueue[Evaluated] = SimpleQueue()
+        self._stop_requested = Event()
         thread = ThreadPoolExecutor(1, thread_name_prefix="SFT")
         self._policy = thread.submit(self._train, source, place, pass_limit)
         self._policy.add_done_callback(lambda _: self._messages.put(None))
@@ -95,20 +100,31 @@ class SftProcess:
 
         config, send = self._config, self._messages.put
         memory = MemoryChannel(send=send, limit=pass_limit, tries_largest=config.tries_largest_pass)
+        stop = StopChannel(send=send, is_requested=self._stop_requested.is_set)
         with hide_module("deepspeed"):  # accelerate would import it, only to ask whether it wraps the model
             inputs = prepare_inputs(config, source, place) if isinstance(source, TaskSet) else source
-            return make_policy(config, inputs, send, self._evaluated, memory=memory, rendezvous=self._rendezvous)
+            return make_policy(
+                config, inputs, send, self._evaluated, memory=memory, stop=stop, rendezvous=self._rendezvous
+            )
 
     def next(self, accuracy: Evaluated | None = None) -> Any:
-        """The next SftProgress, Due, LoweredLimit or PassTrial, and at the end the policy's folder. All ranks have the
-        same kinds in the same order. `accuracy` is the result of the requested evaluation.
+        """The next SftProgress, Due, Activity, LoweredLimit or PassTrial, and at the end the policy's folder; None if
+        there is none yet. All ranks have the same kinds in the same order. `accuracy` is the result of the requested
+        evaluation.
 
         Raises the stage's QuorumError.
         """
         if accuracy is not None:
             self._accuracies.put(accuracy)
-        message = self._messages.get()
+        try:
+            message = self._messages.get(timeout=POLL_S)
+        except Empty:
+            return None
         return self._policy.result() if message is None else message
+
+    def stop(self) -> None:
+        """Makes the stage save a checkpoint after its present step. `next` then raises Preempted."""
+        self._stop_requested.set()
 
     def publish(self, version: int, engines: Sequence[Incarnation]) -> Any:
         """Offers the weights to the engines while the thread waits for their accuracy. Collective. Returns a handle on

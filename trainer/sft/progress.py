@@ -3,6 +3,7 @@
 import logging
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
+from enum import Enum, auto
 from functools import partial
 from typing import Any
 
@@ -97,6 +98,21 @@ class MemoryChannel:
 
 NO_RUN = MemoryChannel(send=partial(logging.getLogger(__name__).warning, "SFT ran out of memory: %s"))
 """For a stage outside of a run, such as a benchmark's."""
+
+
+class Activity(Enum):
+    """What a stage begins to do. Before its first TRAINING it has nothing to save."""
+
+    TRAINING = auto()
+    SAVING = auto()
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class StopChannel:
+    """What a stage and its run tell each other about a stop."""
+
+    send: Callable[[Activity], None]
+    is_requested: Callable[[], bool]
 
 
 def choose_step(accuracies: Mapping[int, float]) -> int:

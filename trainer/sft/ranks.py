@@ -66,6 +66,12 @@ def divide_threads(machines: Sequence[str], threads: int) -> list[int]:
     return shares
 
 
+async def _await_message(actor: Any, accuracy: Evaluated | None) -> Any:
+    while (message := await actor.ask_guest.remote(SftProcess.next, accuracy)) is None:
+        accuracy = None
+    return message
+
+
 class SftRanks(RankActors):
     """Call `start`, then `train`, and `close` at the end in every case. All raise SftLost and the stage's errors."""
 
@@ -114,8 +120,12 @@ class SftRanks(RankActors):
         """Rank 0's `SftProcess.next`, when all ranks have come as far. It has no time limit."""
         await self._wait("starting", self._hosted)
         self._hosted = []
-        calls = [actor.ask_guest.remote(SftProcess.next, accuracy) for actor in self._actors]
-        return (await self._wait("training", calls))[0]
+        return (await self._wait("training", [_await_message(actor, accuracy) for actor in self._actors]))[0]
+
+    def stop(self) -> None:
+        """`SftProcess.stop` for all ranks. It does not wait for them."""
+        for actor in self._actors:
+            actor.ask_guest.options(num_returns=0).remote(SftProcess.stop)
 
     async def publish(self, version: int, engines: Sequence[Incarnation]) -> Any:
         """Offers the weights of an evaluation that is due. Returns the handle for the rollout pool."""

@@ -107,6 +107,9 @@ class Shards:
         own = torch.tensor([time.monotonic() - self._began], dtype=torch.float64)
         return float(all_reduce(own, dist.ReduceOp.MAX, self.spec.device)[0])
 
+    def holds_on_any_rank(self, fact: bool) -> bool:
+        return bool(all_reduce(torch.tensor([float(fact)]), dist.ReduceOp.MAX, self.spec.device)[0])
+
     def wait_for_all(self) -> None:
         """A barrier. NCCL's own would guess the rank's device from its number."""
         all_reduce(torch.zeros(1), dist.ReduceOp.MAX, self.spec.device)

@@ -51,8 +51,9 @@ from trainer.sft.corpus import Corpus, build_corpus
 from trainer.sft.example import Example
 from trainer.sft.order import checkpoint_interval, portion_size, steps_of
 from trainer.sft.packing import check_sharing
-from trainer.sft.progress import NO_RUN, MemoryChannel, keeps_base, replay_history
+from trainer.sft.progress import NO_RUN, MemoryChannel, StopChannel, keeps_base, replay_history
 from trainer.sft.shards import Shards, specify_rank
+from trainer.sft.torn import discard_if_torn
 from trainer.sft.trainer import Report, fine_tune
 
 Evaluate = Callable[[PreTrainedModel, Path, int], Evaluated]
@@ -98,6 +99,7 @@ def tune(
     Raises QuorumError when no task can be learned from, or when the model or the cache cannot be used.
     """
     folder = Path(config.sft.cache) / (name or content_hash(config, tasks))
+    discard_if_torn(folder)
     if folder.is_dir():
         for progress in replay_history(history_of(folder)):
             report(progress)
@@ -124,6 +126,7 @@ def make_policy(
     evaluate: Evaluate | None = None,
     *,
     memory: MemoryChannel = NO_RUN,
+    stop: StopChannel | None = None,
     rendezvous: Rendezvous | None = None,
 ) -> Path:
     """Trains on any machine, and returns the policy's folder beside the checkpoints. Raises QuorumError.
@@ -145,6 +148,7 @@ def make_policy(
         report=report,
         evaluate=partial(evaluate, model, inputs.base) if evaluate and config.sft.evaluate else None,
         memory=memory,
+        stop=stop,
         shards=shards,
     )
     weights = None if keeps_base(history) else _gather_policy(model, shards)
@@ -178,6 +182,7 @@ def train(
     report: Report,
     evaluate: Callable[[int], Evaluated] | None = None,
     memory: MemoryChannel = NO_RUN,
+    stop: StopChannel | None = None,
     shards: Shards | None = None,
 ) -> list[dict[str, Any]]:
     """Trains `policy` in place, with the order and the threads of `config`. Returns the trainer's history.
@@ -216,6 +221,7 @@ def train(
             report=report,
             evaluate=evaluate,
             memory=memory,
+            stop=stop,
             shards=shards,
         )
     finally:

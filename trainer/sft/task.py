@@ -10,6 +10,7 @@ does, and wait for the accuracy:
       publish(50)   ->      weights                  ->   load them
       held-out prompts                               ->   greedy answers, which are scored
       next(answers) ->      train on, or end
+      stop()        ->      end the step, save, raise Preempted
 """
 
 import asyncio
@@ -37,9 +38,10 @@ from trainer.grpo.learner_guard import run_watched
 from trainer.learner.actor import import_rank
 from trainer.learner.saved_limit import SavedLimit
 from trainer.learner.spec import LearnerStalled
+from trainer.preemption import find_preemption
 from trainer.sft.cache import check_writable, history_of, may_hold, publishing, working
 from trainer.sft.process import Due, import_stage
-from trainer.sft.progress import LoweredLimit, SftProgress, replay_history
+from trainer.sft.progress import Activity, LoweredLimit, SftProgress, replay_history
 from trainer.sft.ranks import SftLost, SftRanks
 from trainer.workers.kept_processes import find_kept
 from trainer.workers.services import Measured, open_measured
@@ -82,7 +84,7 @@ async def fine_tuned(
     """The fine-tuned policy's folder, made now or found in the cache. `record` receives the progress of the stage.
 
     `name`: the stage's folder in the cache. `whole`: also report the progress if the policy is in the cache. Raises the
-    QuorumError of the stage, and SftLost. Another call then goes on from the last checkpoint.
+    QuorumError of the stage, SftLost and Preempted. Another call then goes on from the last checkpoint.
     """
     folder = Path(config.sft.cache).resolve() / name
     if folder.is_dir():
@@ -112,7 +114,7 @@ def _tell_ranks(config: TrainConfig, ranks: int) -> None:
 
 
 async def _run_stage(ranks: SftRanks, config: TrainConfig, tasks: TaskSet, record: Record, place: Path) -> Path:
-    limit = SavedLimit(config, "SFT")
+    limit, preemption = SavedLimit(config, "SFT"), find_preemption()
     await _within(config.sft.stall_timeout_s, ranks.train(tasks, place, limit.read()))
 
     async def ask(accuracy: Evaluated | None) -> Any:
@@ -125,9 +127,17 @@ async def _run_stage(ranks: SftRanks, config: TrainConfig, tasks: TaskSet, recor
             message = await ranks.next(None)
         return message
 
+    def receive(message: SftProgress | Activity) -> None:
+        if not isinstance(message, Activity):
+            record(message)
+            return
+        if not preemption.is_deferred:
+            opened.enter_context(preemption.deferred(ranks.stop))
+        preemption.is_saving = message is Activity.SAVING
+
     async with AsyncExitStack() as opened:
         measure = partial(_Accuracy(config, tasks, opened).of, publish=ranks.publish)
-        policy = await watched(ask, record, measure, limit_s=config.sft.stall_timeout_s)
+        policy = await watched(ask, receive, measure, limit_s=config.sft.stall_timeout_s)
         if (kept := find_kept()) is not None:
             kept.hold_engines()
         return policy
@@ -144,8 +154,8 @@ async def _within(limit_s: float, call: Awaitable[T]) -> T:
 
 
 async def watched(
-    ask: Callable[[Evaluated | None], Awaitable[SftProgress | Due | Path]],
-    record: Callable[[SftProgress], None],
+    ask: Callable[[Evaluated | None], Awaitable[T | Due | Path]],
+    record: Callable[[T], None],
     measure: Callable[[Due], Awaitable[Evaluated]],
     *,
     limit_s: float,

@@ -25,7 +25,7 @@ from conf.schema.stages import SftConfig as Settings
 from records.heldout import Evaluated
 from rewards.ray_files import fetch_folder
 from trainer.learner.policy import Policy
-from trainer.sft.callbacks import Patience, Reporting, SaveByTime, TimeLimit, Trial
+from trainer.sft.callbacks import Patience, Reporting, SaveAndStop, SaveByTime, TimeLimit, Trial
 from trainer.sft.checkpoints import (
     OPTIMIZER,
     SCHEDULER,
@@ -46,6 +46,7 @@ from trainer.sft.progress import (
     NO_RUN,
     MemoryChannel,
     SftProgress,
+    StopChannel,
     choose_step,
     report_interval,
 )
@@ -89,6 +90,9 @@ class PackedTrainer(SFTTrainer):
     def read_clock(self) -> float:
         """Seconds since any fixed time."""
         return time.monotonic()
+
+    def holds_on_any_rank(self, fact: bool) -> bool:
+        return fact
 
     def training_step(self, model: Any, inputs: dict[str, list[Example]], num_items_in_batch: Any = None) -> Any:
         """Computes the gradient of a step, and returns its loss."""
@@ -178,6 +182,9 @@ class RankTrainer(PackedTrainer):
     def read_clock(self) -> float:
         return self._shards.read_clock()
 
+    def holds_on_any_rank(self, fact: bool) -> bool:
+        return self._shards.holds_on_any_rank(fact)
+
     def _clip_grad_norm(self, model: Any) -> float:
         """Does nothing: the gradient is summed and clipped in the optimizer's step."""
         return 0.0
@@ -221,6 +228,7 @@ def fine_tune(
     report: Report,
     evaluate: Evaluate | None = None,
     memory: MemoryChannel = NO_RUN,
+    stop: StopChannel | None = None,
     shards: Shards | None = None,
 ) -> list[dict[str, Any]]:
     """Trains `policy` in place. Each of `steps` has the places of its examples in `examples`. Returns the trainer's
@@ -253,7 +261,7 @@ def fine_tune(
             trainer = PackedTrainer(passes=passes, offload=learner.offloads, **common)
         else:
             trainer = RankTrainer(passes=RankPasses(shards, memory), shards=shards, **common)
-    _add_callbacks(trainer, config, report)
+    _add_callbacks(trainer, config, report, stop)
     if memory.tries_largest:
         trainer.add_callback(Trial(trainer, [[examples[place] for place in step] for step in steps]))
     with keep_lower_outputs(policy, examples, steps):
@@ -262,13 +270,15 @@ def fine_tune(
     return history
 
 
-def _add_callbacks(trainer: PackedTrainer, config: Settings, report: Report) -> None:
+def _add_callbacks(trainer: PackedTrainer, config: Settings, report: Report, stop: StopChannel | None) -> None:
     trainer.add_callback(Reporting(report, trainer))
     if config.evaluate and config.patience:
         trainer.add_callback(Patience(config.patience))
     trainer.add_callback(TimeLimit(config, trainer))
     if config.every:
         trainer.add_callback(SaveByTime(trainer.read_clock))
+    if stop is not None:
+        trainer.add_callback(SaveAndStop(stop, trainer))  # the last, since it reads what the others have decided
     # Reports go to `report` alone, not to standard output as well.
     trainer.remove_callback(PrinterCallback)
 

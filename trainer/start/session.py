@@ -10,7 +10,7 @@ from pathlib import Path
 from conf.errors import QuorumError, Terminated
 from conf.events import Lines, listening
 from conf.schema.root import TrainConfig
-from records.checkpoint import Checkpoint, CheckpointStore
+from records.checkpoint import Checkpoint, CheckpointFailed, CheckpointStore
 from records.index.copies import separate_copy
 from records.index.register import open_index
 from records.metrics import Sink, Sinks
@@ -103,7 +103,11 @@ class Session:
                 raise
             except QuorumError as error:
                 cause = str(error)
-                raise
+                if not self.preemption.requested or isinstance(error, CheckpointFailed):
+                    raise
+                # What stops a run may end its workers too.
+                status, cause = "stopped", f"stopped by SIGTERM before a new checkpoint could be saved: {error}"
+                raise Preempted(cause) from error
             finally:
                 self._end(status, cause)
 
@@ -147,6 +151,11 @@ class Session:
         self.memory.close()
         if self._late is not None:
             self._late.close()
+        if self.folder.is_present:  # or its name may be another run's by now
+            self._record_end(status, cause)
+        self.console.close()
+
+    def _record_end(self, status: Status, cause: str | None) -> None:
         has_rows = self.record.end(status, cause, wall_s=self.elapsed_s, pending=self.clock.take_step())
         had_trained = (self.folder.path / SFT_METRICS).is_file()
         if self.preemption.phase == IN_SFT and (status == "stopped" or had_trained):
@@ -155,4 +164,3 @@ class Session:
         elif status != "finished" and has_rows:
             start = "the stage's last checkpoint" if self.sft_alone else last_checkpoint(self.checkpoints)
             logger.info(f"to go on from {start}: {describe_resume()}")
-        self.console.close()

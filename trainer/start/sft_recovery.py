@@ -10,6 +10,7 @@ from conf.schema.root import TrainConfig
 from trainer.grpo.learner_guard import CONSEQUENCES
 from trainer.learner.saved_limit import SavedLimit
 from trainer.learner.spec import LearnerLost, PassTooLarge, SequenceDoesNotFit
+from trainer.preemption import find_preemption
 from trainer.sft.progress import SftProgress
 from trainer.sft.ranks import SftLost
 from trainer.start.recovery import RECOVERABLE
@@ -49,6 +50,8 @@ class SftRecovery:
             try:
                 return await fine_tune(self._receive)
             except RECOVERABLE + CONSEQUENCES as error:
+                if find_preemption().requested:
+                    raise
                 if isinstance(error, PassTooLarge):
                     SavedLimit(self._config, "SFT").lower(error.limit)
                 elif self._restarts_left and self._may_pass(error):

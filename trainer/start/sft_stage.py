@@ -6,6 +6,7 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from functools import partial
 from pathlib import Path
+from typing import NoReturn
 
 from conf.schema.root import TrainConfig
 from records.carried import carried_by_training
@@ -15,8 +16,10 @@ from records.stage_marks import mark_stage
 from rollout.tasks import TaskSet
 from trainer.batch.pass_limit import PassTrial
 from trainer.evaluation.known_questions import build_lookup
+from trainer.grpo.learner_guard import run_watched
 from trainer.pacing.pace import with_sft_minutes
 from trainer.plan.memory_advice import add_memory_advice, log_trial
+from trainer.preemption import Preempted
 from trainer.sft.begun import BegunStage, stage_name, stage_with
 from trainer.sft.cache import left_out
 from trainer.sft.progress import SftProgress
@@ -31,6 +34,7 @@ from trainer.start.sft_recovery import SftRecovery
 logger = logging.getLogger(__name__)
 
 FROM_CACHE = "taken from the cache"
+WATCH_S = 0.5
 
 
 class Tuning:
@@ -95,7 +99,17 @@ class Tuning:
         self, config: TrainConfig, tasks: TaskSet, record: Callable[[SftProgress], None], name: str
     ) -> Path:
         recovery = SftRecovery(config, self.session.resources, record)
-        return await recovery.train(partial(self._start_stage, config, tasks, name))
+        training = recovery.train(partial(self._start_stage, config, tasks, name))
+        policy = await run_watched(training, self._watch_folder(), cause_s=0)
+        if self.session.preemption.requested:  # it came in the last step
+            raise Preempted(f"stopped by SIGTERM {IN_SFT}, after saving the finished stage")
+        return policy
+
+    async def _watch_folder(self) -> NoReturn:
+        """Raises RunFolderError when the run's folder is gone. The stage itself writes there only now and then."""
+        while True:
+            self.session.folder.check_present()
+            await asyncio.sleep(WATCH_S)
 
     async def _start_stage(
         self, config: TrainConfig, tasks: TaskSet, name: str, record: Callable[[SftProgress], None]

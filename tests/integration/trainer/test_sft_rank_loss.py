@@ -1,4 +1,4 @@
-"""Real runs of `quorum sft` on two ranks, which lose one."""
+"""Real runs of `quorum sft` on two ranks, which lose one or are stopped."""
 
 import json
 import subprocess
@@ -13,7 +13,9 @@ from conf.schema.root import TrainConfig
 from measure.hosts.network import NoNamespaces
 from measure.throughput.sft_rank_loss import lose_ranks
 from measure.throughput.sft_runs import compare_losses, read_losses, write_command
+from records.run_folder import read_summary
 from tests.support.runs.trainings import rows
+from trainer.recording.saved_step import describe_saved
 
 pytestmark = [pytest.mark.integration, pytest.mark.timeout(1500)]
 
@@ -61,6 +63,29 @@ def test_a_killed_rank_costs_only_the_steps_since_the_checkpoint(tmp_path):
     undisturbed = train_undisturbed([*settings, f"sft.cache={tmp_path}/alone", "sft.threads=1"])
     assert len(undisturbed) == 40
     assert compare_losses(undisturbed, read_losses(run)) < 1e-4
+
+
+def test_a_stop_saves_the_last_step_also_without_regular_checkpoints(tmp_path):
+    run, log = tmp_path / "run", tmp_path / "log"
+    settings = [*SETTINGS, f"data.root={tmp_path}/demo", "sft.every=0", "sft.steps=190"]
+    with log.open("wb") as output:
+        driver = subprocess.Popen(write_command([*settings, "sft.ranks=2"], run), stdout=output, stderr=output)
+    try:
+        while len(read_losses(run)) < 2:
+            assert driver.poll() is None, log.read_text()
+            time.sleep(0.02)
+    finally:
+        driver.terminate()
+        driver.wait()
+    assert driver.returncode == 143, log.read_text()
+    step = read_losses(run)[-1]["step"]
+    assert describe_saved(run) == f"SFT step {step} is saved"
+    summary = read_summary(run)
+    assert summary["status"] == "stopped"
+    assert summary["error"] == f"stopped by SIGTERM in its SFT stage, after saving step {step}"
+    subprocess.run(write_command([*settings, "sft.threads=1", "resume=auto"], run), check=True)
+    undisturbed = train_undisturbed([*settings, f"sft.cache={tmp_path}/alone", "sft.threads=1"])
+    assert compare_losses(undisturbed, read_losses(run)) < 1e-3
 
 
 @pytest.mark.slow

@@ -221,7 +221,7 @@ class Disk:
     def __init__(self, root, monkeypatch):
         self.root = root
         self.events = []
-        fsync, rename = os.fsync, os.rename
+        fsync, rename = os.fsync, os.replace
 
         def synced(opened):
             self.events.append(self._shown(os.readlink(f"/proc/self/fd/{opened}")))
@@ -232,7 +232,7 @@ class Disk:
             rename(source, target)
 
         monkeypatch.setattr(os, "fsync", synced)
-        monkeypatch.setattr(os, "rename", renamed)
+        monkeypatch.setattr(os, "replace", renamed)
 
     def _shown(self, path):
         return os.path.relpath(path, self.root)

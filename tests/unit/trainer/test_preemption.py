@@ -84,6 +84,22 @@ def test_a_checkpoint_after_a_safe_point_takes_the_time_it_needs() -> None:
     assert saved == ["checkpoint"]
 
 
+def test_a_checkpoint_that_is_under_way_is_not_given_up_but_what_follows_is() -> None:
+    preemption, done = Preemption(grace_s=0.05), []
+
+    async def run() -> None:
+        with preemption.listening(), preemption.deferred(lambda: done.append("asked")):
+            with preemption.saving():
+                terminate()
+                await asyncio.sleep(0.3)
+                done.append("checkpoint")
+            await forever(done)
+
+    with pytest.raises(Preempted, match="mid-step"):
+        asyncio.run(run())
+    assert done == ["asked", "checkpoint", "work"]
+
+
 def test_a_result_passes_through_and_an_error_too() -> None:
     preemption = Preemption()
 

@@ -139,7 +139,7 @@ def test_a_stage_that_is_older_than_its_marks_and_other_folders_stay(gc):
         (CACHE / name).mkdir(parents=True)
     mark_stage(CACHE / ("b" * 20), Path("runs/gone"))
     told = gc("--stages", "--yes")
-    assert (told.out, "earlier release" in told.err, "mine" in told.err) == ("nothing to delete\n", True, False)
+    assert (told.out, "not all of its users" in told.err, "mine" in told.err) == ("nothing to delete\n", True, False)
     assert len(list(CACHE.glob("[!.]*"))) == 2
 
 
