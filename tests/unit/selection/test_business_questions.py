@@ -15,6 +15,7 @@ from rewards.carriers import SqlTask
 from rewards.sql.dialect import dialect_named
 from rewards.sql.executor import ExecutorPool
 from selection.carried import Carried
+from selection.evidence import FEW_KNOWN
 from selection.lookup import KnownQuestion, Lookup
 from selection.loop import Answerer
 from selection.replies import Sampled
@@ -101,8 +102,9 @@ def test_an_empty_period_does_not_lose_against_a_query_with_rows(ask, weights):
 
 def test_a_model_that_started_from_business_questions_keeps_their_words(ask):
     asked = "Revenue and turnover by year", f"SELECT {YEAR}, sum(fee) FROM orders GROUP BY 1"
-    assert ask(*asked, known=KNOWN).trust.declined
-    assert not ask(*asked, known=KNOWN, linking="typed", schema_format="typed").trust.declined
+    known = [KnownQuestion(f"How many weigh {load}?", f"{COUNT} WHERE weight = {load}") for load in range(FEW_KNOWN)]
+    assert ask(*asked, known=known).trust.declined
+    assert not ask(*asked, known=known, linking="typed", schema_format="typed").trust.declined
 
 
 def test_only_a_query_that_reads_the_clock_names_the_day(ask):

@@ -25,6 +25,7 @@ from operate.ask.verified import VerifiedQuestions
 from records.carried import write_carried
 from selection.answer import NoAnswer
 from selection.confidence.chance import SIGNS, Confidence
+from selection.evidence import FEW_KNOWN
 from selection.lookup import KnownQuestion, Lookup, write_lookup
 from selection.replies import Sampled
 from selection.token_limit import CUT_OFF
@@ -142,7 +143,9 @@ def test_nothing_is_sure_with_fewer_candidates_or_on_another_database_than_was_m
         assert [ask(asker, text).trust.certainty for text in ("How many dogs?", "How old is Rex?")] == ["unsure"] * 2
 
 
-def test_the_terminal_says_how_sure_an_answer_is_before_it_shows_it(run_ask):
+def test_the_terminal_says_how_sure_an_answer_is_before_it_shows_it(run_ask, model):
+    ages = [KnownQuestion(f"Who is {age}?", f"SELECT name FROM dog WHERE age = {age}") for age in range(FEW_KNOWN)]
+    write_lookup(model, Lookup(KNOWN + ages, unanswerable=["What colour is Rex?"]))
     _, out, _ = run_ask("How many dogs?")
     assert out.splitlines()[0].endswith("%): such answers were right in 46 of 50 validation questions")
     assert (out.startswith("Sure ("), out.splitlines()[2:4]) == (True, ["It returns the number of dogs:", DOGS])
@@ -166,7 +169,9 @@ def test_a_word_that_only_looks_like_a_filler_keeps_an_answer_from_being_sure(mo
     with closing(sqlite3.connect(DB)) as database:
         database.executescript("CREATE TABLE lamp (city TEXT, cost INT); INSERT INTO lamp VALUES ('Lima', 70);")
     count = "SELECT count(*) FROM lamp WHERE city = 'Lima' AND cost > {}"
-    known = [KnownQuestion(f"How many lamps in Lima cost more than {cost}?", count.format(cost)) for cost in range(40)]
+    known = [
+        KnownQuestion(f"How many lamps in Lima cost more than {cost}?", count.format(cost)) for cost in range(FEW_KNOWN)
+    ]
     known += [KnownQuestion("State the cost of each lamp.", "SELECT cost FROM lamp")]
     write_lookup(model, Lookup(known))
     write_carried(

@@ -11,14 +11,28 @@ from operate.ask.model import AskedModel
 from operate.chat.following import is_follow_up
 from operate.chat.offers import Welcome
 from operate.serve_options import keys
+from records.versions import current_version
 from selection.change_requests import asks_for_change
 from selection.declining import CHANGE, GREETING, HOPELESS, SUBJECT
-from tests.support.answering.served_project import WRITTEN, serve, write_project
+from selection.evidence import FEW_KNOWN
+from selection.lookup import KnownQuestion, Lookup, write_lookup
+from tests.support.answering.served_project import DOGS, KNOWN, WRITTEN, serve, write_project
 
 
 @pytest.fixture(scope="module")
 def served(tmp_path_factory):
     with serve(write_project(tmp_path_factory.mktemp("home"))) as served:
+        yield served
+
+
+@pytest.fixture(scope="module")
+def well_taught(tmp_path_factory):
+    """A project with enough known questions to judge unknown words by them."""
+    project = write_project(tmp_path_factory.mktemp("taught"))
+    by_age = {f"How many dogs are {age}?": f"{DOGS} WHERE age = {age}" for age in range(FEW_KNOWN)}
+    known = [KnownQuestion(question, sql) for question, sql in (KNOWN | by_age).items()]
+    write_lookup(current_version(project).policy, Lookup(known))
+    with serve(project) as served:
         yield served
 
 
@@ -38,7 +52,8 @@ def show(served, question, visitor, **more):
         ("Which vet won a medal at the olympics?", HOPELESS),
     ],
 )
-def test_it_declines_with_a_sentence_and_programs_keep_their_rows(served, question, declined):
+def test_it_declines_with_a_sentence_and_programs_keep_their_rows(well_taught, question, declined):
+    served = well_taught
     answer = served.ask(question)
     with closing(sqlite3.connect(served.service.desk.locate(served.service.desk.find_entry(answer["id"])))) as file:
         rows = [list(row) for row in file.execute(answer["sql"])]
