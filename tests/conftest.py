@@ -12,7 +12,6 @@ import pytest
 from hypothesis import settings
 
 from conf.garbage import postpone_full_collections
-from conf.reading import restoring_reading
 from records.group_metrics import length_metrics, reward_metrics
 from records.metrics import StepMetrics
 from records.run_folder import LedgerRow, RunFolder
@@ -46,13 +45,6 @@ def pytest_collection_finish() -> None:
     gc.set_threshold(20_000)  # with Python's 700, collections take a twelfth of the tests' time
     # Extension modules complain of leaks where the interpreter's own last collection finds nothing.
     atexit.register(gc.unfreeze)
-
-
-@pytest.fixture(autouse=True)
-def _own_reading() -> Generator[None]:
-    """A test that opens an earlier release's run leaves its reading of tables to no other."""
-    with restoring_reading():
-        yield
 
 
 MakeRun = Callable[..., Path]
