@@ -11,7 +11,6 @@ from collections.abc import Callable, Iterator, Mapping
 from pathlib import Path
 from typing import Any, BinaryIO
 
-from conf import output
 from conf.errors import QuorumError
 from conf.output import replace_file
 
@@ -24,9 +23,6 @@ class RecordsDamaged(QuorumError):
 
 class RecordsNotWritten(QuorumError):
     """The disk of the run folder accepts no more rows."""
-
-
-sync_tree = output.sync_tree
 
 
 def parse_row(path: Path, number: int, line: bytes) -> Json:

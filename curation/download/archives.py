@@ -17,6 +17,7 @@ from rich.console import Console
 from rich.progress import track
 
 from conf.errors import QuorumError
+from conf.output import move_into_place
 
 MOST_GROWTH = 200
 FREE_GROWTH_BYTES = 2**28
@@ -80,7 +81,7 @@ def move_missing(source: Path, target: Path) -> list[tuple[Path, Path]]:
     there already.
     """
     if not os.path.lexists(target):
-        source.rename(target)
+        move_into_place(source, target)
         return []
     if source.is_dir() and target.is_dir():
         return [pair for entry in sorted(source.iterdir()) for pair in move_missing(entry, target / entry.name)]

@@ -22,11 +22,10 @@ from weakref import WeakValueDictionary
 from pydantic import TypeAdapter, ValidationError
 
 from conf.errors import QuorumError, first_line
-from conf.output import sync_path, write_folder
+from conf.output import move_into_place, write_folder
 from conf.web.guard import BODY_TIMEOUT_S
 from operate.jobs.readers import READERS, Readers
 from operate.jobs.service.messages import Digest, FileStamp, Label, Submission
-from records.files import sync_tree
 
 MAX_UPLOAD_BYTES = 32 * 2**30
 SPARE_BYTES = 2**30
@@ -154,8 +153,6 @@ class Uploads:
             with write_folder(folder, shared=True) as part:
                 for name, content in listed.items():
                     self._place(content, readers.get(name, Readers()), part / name)
-                sync_tree(part)
-            sync_path(self.inputs)
 
     async def _append(self, digest: str, pieces: AsyncIterator[bytes], file: BufferedIOBase) -> None:
         def write(piece: bytes) -> None:
@@ -172,11 +169,9 @@ class Uploads:
         file.seek(0)
         if _hash(file) != digest:
             raise UploadRefused("the file has another digest than its address: has it changed meanwhile?", 409)
-        os.fsync(file.fileno())
         self._verified.add(_stamp(digest, os.fstat(file.fileno())))
-        self._name_part(digest).replace(self.files / digest)
+        move_into_place(self._name_part(digest), self.files / digest)
         os.fchmod(file.fileno(), stat.S_IRUSR)
-        sync_path(self.files)
 
     def _place(self, digest: str, readers: Readers, target: Path) -> None:
         source = self._choose_copy(digest, readers)
