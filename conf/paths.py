@@ -67,7 +67,7 @@ def absolute(config: Config, base: Path) -> Config:
     """
     config = locate_functions(config, base)
     runs = runs_bucket(config)
-    return change_paths(config, lambda value, marks: _in_bucket(value, runs) or _absolute(value, marks, base))
+    return change_paths(config, lambda value, marks: _in_bucket(value, runs) or resolve_path(value, marks, base))
 
 
 def relative_paths(config: BaseModel, base: Path) -> dict[str, str | tuple[str, ...]]:
@@ -75,7 +75,7 @@ def relative_paths(config: BaseModel, base: Path) -> dict[str, str | tuple[str, 
     runs = runs_bucket(config)
 
     def resolve(value: str, marks: set[Kind]) -> str:
-        return value if _in_bucket(value, runs) else _absolute(value, marks, base)
+        return value if _in_bucket(value, runs) else resolve_path(value, marks, base)
 
     before = dict(_settings(config))
     return {name: value for name, value in _settings(change_paths(config, resolve)) if value != before[name]}
@@ -89,11 +89,6 @@ def runs_bucket(config: BaseModel) -> str | None:
 def path_settings(config: BaseModel) -> dict[str, str]:
     """The settings that hold one path or model, by dotted name."""
     return {name: value for name, value in _settings(config) if isinstance(value, str)}
-
-
-def path_lists(config: BaseModel) -> dict[str, tuple[str, ...]]:
-    """The settings that hold a list of paths, by dotted name."""
-    return {name: value for name, value in _settings(config) if isinstance(value, tuple)}
 
 
 def change_paths(config: Config, change: Callable[[str, set[Kind]], str]) -> Config:
@@ -131,7 +126,8 @@ def _in_bucket(value: str, runs: str | None) -> str | None:
     return key and str(working_folder(key))
 
 
-def _absolute(value: str, marks: set[Kind], base: Path) -> str:
+def resolve_path(value: str, marks: set[Kind], base: Path) -> str:
+    """A setting's value as an absolute path, unless it names no file. Raises ConfigError."""
     refuse_server_address(value)
     if Path(value).is_absolute() or value.startswith(SERVERS) or on_hub(value):  # the last two are no files
         return value

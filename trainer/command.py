@@ -1,5 +1,6 @@
 """From the command line of `quorum train` or `quorum sft` to the configuration of a run, or of each run of a sweep."""
 
+import os
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
 from pathlib import Path
@@ -37,7 +38,10 @@ class TrainingCommand:
             config = with_saved_settings(config, line.settings)
         config = with_written_fixed(config, line.settings)
         if self.module == "trainer.sft":
-            check_sft_alone(config, line.typed)
+            from records.index.register import JOB_ID  # slow to import
+
+            # A job's command line also has the settings of its submitter's files. `submit` has checked the others.
+            check_sft_alone(config, () if JOB_ID in os.environ else line.typed)
         return config.with_recipe_rate(recipe_rate)
 
     def sweep(self, arguments: Sequence[str], here: Path, command: Callable[[TrainConfig], int] | None) -> int:

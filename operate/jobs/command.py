@@ -1,12 +1,13 @@
 """quorum submit: runs a training or a benchmark as a Ray job.
 
 cluster.address selects the cluster: the address of its trainer service, such as http://HEAD:8266, or Ray's own, such as
-http://HEAD:8265. Without it, the job goes to a service that $RAY_API_SERVER_ADDRESS names. If there is none, a Ray
-head is started on this machine, and the job runs here.
+http://HEAD:8265. Without it, the job goes to a service that $RAY_API_SERVER_ADDRESS names. If that is unset or
+Ray's own, a Ray head is started on this machine, and the job runs here.
 
 Examples:
   quorum submit experiment=quickstart --follow
   quorum submit --multirun experiment=quickstart learner.learning_rate=1e-4,3e-4
+  quorum submit sft experiment=quickstart run.name=tuned
   quorum submit bench demo model.path=FOLDER output=RUN
   quorum submit improve shop pipeline.minutes=30
   quorum submit experiment=quickstart cluster.address=http://HEAD:8266
@@ -22,7 +23,7 @@ from pathlib import Path
 from conf.arguments import parser
 from conf.buckets import bucket_key
 from conf.errors import ConfigError, QuorumError
-from conf.load import quoted
+from conf.load import load, quoted
 from conf.own_files import read_command_line
 from conf.schema.root import TrainConfig
 from conf.stray_words import YAML_SUFFIXES, refuse_stray_words
@@ -31,7 +32,7 @@ from conf.web.cluster_token import ADDRESS_VARIABLE
 from operate.jobs.client import JobsClient
 from operate.jobs.head import running_head, start_head
 from operate.jobs.service_client import Client, ServiceClient, choose_cluster, connect
-from operate.jobs.settings import KINDS, JobSettings, choose_base, prepare, take_address
+from operate.jobs.settings import KINDS, ON_CLUSTER, JobSettings, choose_base, prepare, take_address
 from operate.jobs.submit import SubmitFailed, submit, submit_to_service
 
 EXAMPLE = "quorum submit experiment=quickstart --follow"
@@ -83,7 +84,12 @@ def prepare_job(
     if kind is None:
         known = ", ".join(" ".join(verb) for verb in KINDS)
         raise ConfigError(f"{' '.join(words)} cannot be submitted: choose one of {known}, {IMPROVE} PROJECT")
-    named, overrides = take_address(read_command_line(typed, kind.primary).settings)
+    line = read_command_line(typed, kind.primary)
+    named, overrides = take_address(line.settings)
+    if kind.module == "trainer.sft":
+        from trainer.command import check_sft_alone  # slow to import
+
+        check_sft_alone(load(TrainConfig, kind.primary, [*overrides, ON_CLUSTER]), line.typed)
     address = choose_address(named)
     return address, kind.module, prepare(kind, overrides, choose_base(base, address), address)
 
@@ -159,8 +165,7 @@ def _send(client: Client, python: str, module: str, settings: JobSettings) -> st
         arguments=settings.arguments,
         name=settings.name,
         folder=settings.folder,
-        starter=settings.starter,
-        teacher_starter=settings.teacher_starter,
+        starters=settings.starters,
         functions=settings.functions,
     )
 

@@ -1,7 +1,7 @@
-"""Takes the user's reward functions to the cluster, in the job's package. Their code is read here, and never run.
+"""Takes the user's reward functions to the cluster. Their code is read here, and never run.
 
-A function's module travels with the modules and packages beside it that it imports. Installed packages and data files
-do not travel.
+They travel among the job's inputs if the trainer service takes those, and otherwise in its package. A function's module
+travels with the modules and packages beside it that it imports. Installed packages and data files do not travel.
 """
 
 import ast
@@ -15,7 +15,7 @@ from conf.functions import FunctionSpec, parse_function
 from conf.load import quoted
 
 FOLDER = "reward-functions"
-"""In the package. Python cannot import this name, so nothing in it hides a package."""
+"""Python cannot import this name, so nothing in it hides a package."""
 
 
 def write_setting(entries: Sequence[str]) -> str:
@@ -40,8 +40,8 @@ def find_functions(specs: Sequence[FunctionSpec], base: Path | None) -> tuple[tu
     return tuple(entries), must_send
 
 
-def pack_functions(entries: Sequence[str]) -> tuple[dict[Path, Path], str]:
-    """The files to send by their place in the package, and the setting that names the functions there. Raises
+def pack_functions(entries: Sequence[str], folder: Path = Path()) -> tuple[dict[Path, Path], str]:
+    """The files to send by their places in `folder`, and the setting that names the functions there. Raises
     ConfigError.
     """
     files, packed = {}, []
@@ -50,7 +50,7 @@ def pack_functions(entries: Sequence[str]) -> tuple[dict[Path, Path], str]:
             root, place = spec.split_source()[0], Path(FOLDER, str(number))
             for source in _list_sources(root, Path(os.path.abspath(file))):
                 files[place / source.relative_to(root)] = source
-            spec = replace(spec, source=str(place / os.path.relpath(spec.source, root)))
+            spec = replace(spec, source=str(folder / place / os.path.relpath(spec.source, root)))
         packed.append(str(spec))
     return files, write_setting(packed)
 

@@ -30,4 +30,4 @@ def prepare_round(words: Sequence[str], typed: Sequence[str], base: Path | None)
     read_settings(project, [*own, *added])
     arguments = (str(project), *own, *added)
     name = f"{project.resolve().name}-improve"
-    return address, replace(training, arguments=arguments, name=name, folder=str(project), starter=None)
+    return address, replace(training, arguments=arguments, name=name, folder=str(project))

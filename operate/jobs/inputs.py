@@ -1,38 +1,40 @@
-"""Finds the files that a job reads, and sends them to its bucket, for a cluster that shares no disk with this machine.
+"""Gathers the files that a job reads, so that it reads on the cluster what it would read on this machine.
 
-The files keep their places relative to each other, so a line of questions finds its database. They are named after
-their content: the same inputs are uploaded once.
+The files keep their places relative to each other, so a line of questions finds its database.
 """
 
 import hashlib
 import os
 import tempfile
-from collections.abc import Callable, Collection, Iterator, Mapping
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
+from contextlib import contextmanager
 from dataclasses import dataclass
 from pathlib import Path
 
+from benchmarks.carriers import BenchmarkError
 from benchmarks.dialog.questions import load_dialogs
 from benchmarks.questions import load_jsonl
 from conf.buckets import key_of
 from conf.errors import ConfigError
-from conf.paths import MODELS, absolute, change_paths, path_lists, path_settings, split_checkpoint
-from conf.schema.benchmark import BenchmarkConfig, DialogBenchmark, JsonlBenchmark
-from conf.schema.question_sets import DialogLines
+from conf.paths import absolute, change_paths, relative_paths, split_checkpoint
+from conf.schema.agent import AgentBenchmark
+from conf.schema.question_sets import DialogLines, JsonlQuestions
 from conf.schema.root import TrainConfig
 from conf.terminal import say
+from operate.jobs.input_files import Files, freeze_files, list_files, list_files_of_database, list_with_logs
+from operate.jobs.named_paths import CONTESTANTS, JobConfig, NamedPath, Paths, list_named_paths, write_paths
+from operate.jobs.sent_files import FileChanged, hash_file
 from records.bucket.folders import INPUTS, upload_folder
 from records.model_folder import policy_of, whole_model
 from rewards.answers.wtq import WtqAnswer
 from rewards.carriers import SqlTask
 from rewards.sql.files import on_server
-from rewards.sql.glossary import file_beside
 from rewards.sql.scripts.rows import is_row_script
-from rewards.sql.table_sets import list_database_files
 from rollout.tasks import load_tasks
+from rollout.tasks.carriers import DatabasesMissing
 
-JobConfig = TrainConfig | BenchmarkConfig
-Paths = dict[str, str | tuple[str, ...]]
-"""Settings with their new values."""
+IsShared = Callable[[list[Path]], bool]
+"""Whether the cluster sees these files at their paths."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -40,154 +42,191 @@ class InputFiles:
     """What must travel with a job. Places are relative to the folder that the files get on the cluster."""
 
     config: JobConfig
-    paths: dict[str, str]
-    """The new place of each setting's path, by the names of `_name_paths`."""
+    paths: dict[NamedPath, str]
+    """The place of each path that moves."""
     files: dict[str, Path]
     """By their places."""
 
     def write_settings(self, folder: str) -> Paths:
         """The settings that change, once the files are in `folder`."""
-        sent = {name: f"{folder}/{place}" for name, place in self.paths.items()}
-        lists = {}
-        for name, listed in path_lists(self.config).items():
-            moved = tuple(sent.pop(f"{name}[{place}]", one) for place, one in enumerate(listed))
-            if moved != listed:
-                lists[name] = moved
-        return {**sent, **lists}
+        return write_paths(self.config, {named: f"{folder}/{place}" for named, place in self.paths.items()})
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class _Input:
+    """What one path of the settings, or one database of the questions, stands for."""
+
+    path: Path
+    files: Files
+
+    @property
+    def place(self) -> Path:
+        return Path(os.path.abspath(self.path))
 
 
 def gather_inputs(
-    config: JobConfig, *, left_out: Collection[str] = (), is_shared: Callable[[list[Path]], bool] = lambda files: False
+    config: JobConfig, *, left_out: Collection[NamedPath] = (), is_shared: IsShared = lambda files: False
 ) -> InputFiles:
-    """What the settings name on this machine, apart from those `left_out`. An absolute path stays as it is if it does
-    not exist here, or if `is_shared` says that the cluster sees its files. Raises QuorumError and OSError.
+    """What the settings and the questions name on this machine, apart from the paths `left_out`. An absolute path stays
+    as it is if it does not exist here, or if the cluster sees its files. Raises QuorumError and OSError.
     """
-    here, written = absolute(config, Path.cwd()), _name_paths(config)
-    named = {name: value for name, value in _name_paths(here).items() if name not in left_out}
-    paths = {
-        name: path
-        for name, path in _inputs(written, named)
-        if not (os.path.isabs(written[name]) and is_shared(_files_in(path)))
+    wanted = [named for named in list_named_paths(config) if named.role != "output" and named not in left_out]
+    here = {named: found for named in wanted if (found := _find_input(named)) is not None}
+    sent = {
+        named: found
+        for named, found in here.items()
+        if not (os.path.isabs(named.written) and is_shared(list_with_logs(found.files)))
     }
-    if not paths:
+    data = {named: found for named, found in here.items() if named.setting.startswith("data.")}
+    is_all_here = all(named in data for named in wanted if named.setting.startswith("data."))
+    reads_questions = any(named in sent or (is_all_here and found.path.is_file()) for named, found in data.items())
+    databases = [_find_database(path) for path in _list_databases(config)] if reads_questions else []
+
+    staying = _list_staying(config, sent.values(), databases)
+    if not all(is_shared(list_with_logs(database.files)) for database in staying):
+        sent |= data  # the cluster has the same questions, but not their databases
+        staying = _list_staying(config, sent.values(), databases)
+        _refuse_unshared(staying, is_shared)
+    if not sent:
         return InputFiles(config=config, paths={}, files={})
-    files = {file for path in paths.values() for file in _files_in(path)}
-    has_data = any(name.startswith("data.") for name in paths)
-    if has_data:
-        files |= {file for database in _databases(here) for file in _with_companions(database)}
-    root = Path(os.path.commonpath([path.parent for path in (*files, *paths.values())]))
-    for database in _list_unmoved(here, root, files, paths.values()) if has_data else ():
-        if not is_shared(_with_companions(database)):
-            raise ConfigError(
-                f"a question names its database by the absolute path {database}, which means another place on the "
-                "cluster: write it relative to the file of questions, or share it and give --base FOLDER"
-            )
-        files -= set(_with_companions(database)) - {file for path in paths.values() for file in _files_in(path)}
-    return InputFiles(
-        config=config,
-        paths={name: path.relative_to(root).as_posix() for name, path in paths.items()},
-        files={file.relative_to(root).as_posix(): file for file in sorted(files)},
-    )
+    root, files = _join_inputs([*sent.values(), *(database for database in databases if database not in staying)])
+    paths = {named: found.place.relative_to(root).as_posix() for named, found in sent.items()}
+    return InputFiles(config=config, paths=paths, files=files)
 
 
 def send_inputs(config: TrainConfig, key: str) -> Paths:
-    """Uploads what the settings name on this machine, below the bucket's folder `key`. Returns the settings with their
-    new values. Raises QuorumError.
+    """Uploads a job's inputs below the bucket's folder `key`, into a folder that is named after their content. Returns
+    the settings with their new values. Raises QuorumError.
     """
-    try:
+    relative = relative_paths(config, Path.cwd())
+    for named in list_named_paths(config):
+        if named.role == "output" and named.setting in relative:
+            raise ConfigError(f"{named.setting}={named.written}: leave it out, or give a path of the cluster")
+    with naming_unreadable_files():
         inputs = gather_inputs(config)
         if not inputs.paths:
             return {}
-        folder = f"{key}/{INPUTS}/{_digest(inputs.files)}"
-        size = sum(file.stat().st_size for file in inputs.files.values())
-        say(f"sending {len(inputs.files)} files, {size / 2**20:.1f} MiB, to s3://{folder}")
-        upload_folder(folder, inputs.files)
-    except OSError as error:
-        raise ConfigError(f"{error.filename} cannot be sent: {error.strerror}") from error
+        files = freeze_files(inputs.files)
+        digest = hashlib.sha256()
+        for place, file in files.items():
+            digest.update(os.fsencode(place) + b"\0" + bytes.fromhex(file.digest))
+        folder = f"{key}/{INPUTS}/{digest.hexdigest()[:20]}"
+        say(
+            f"sending {len(files)} files, {sum(file.size for file in files.values()) / 2**20:.1f} MiB, to s3://{folder}"
+        )
+        upload_folder(folder, {place: file.content for place, file in files.items()})
+        for file in files.values():
+            if hash_file(file.content, file.source) != file:
+                raise FileChanged(file.source)
     return inputs.write_settings(f"s3://{folder}")
 
 
-def _name_paths(config: JobConfig) -> dict[str, str]:
-    """Each path by its setting. One in a list is called like data.train[0]."""
-    named = path_settings(config)
-    for name, listed in path_lists(config).items():
-        named |= {f"{name}[{place}]": one for place, one in enumerate(listed)}
-    return named
+@contextmanager
+def naming_unreadable_files() -> Iterator[None]:
+    """Turns an OSError into a ConfigError."""
+    try:
+        yield
+    except OSError as error:
+        raise ConfigError(f"{error.filename} cannot be sent: {error.strerror}") from error
 
 
-def _inputs(written: Mapping[str, str], here: Mapping[str, str]) -> Iterator[tuple[str, Path]]:
-    for name, value in here.items():
-        path = Path(os.path.abspath(value))
-        if not os.path.isabs(value) or key_of(path) is not None:  # a name on the hub, or in the bucket already
-            continue
-        if name in ("run.index", "sft.cache"):  # the job writes these
-            if value != written[name]:
-                raise ConfigError(f"{name}={written[name]}: leave it out, or give a path of the cluster")
-        elif name in MODELS and split_checkpoint(path)[0].is_dir():
-            yield name, whole_model(policy_of(path))  # the base of adapters may be on this machine alone
-        elif path.exists():
-            yield name, path
-        elif value != written[name]:
-            raise ConfigError(f"{name}={written[name]}: there is no such file or folder")
+def _find_input(named: NamedPath) -> _Input | None:
+    """None if the path means nothing on this machine."""
+    path = named.locate(Path.cwd())
+    if path is None or key_of(path) is not None:
+        return None
+    if named.role == "policy" and split_checkpoint(path)[0].is_dir():
+        model = whole_model(policy_of(path))  # the base of adapters may be on this machine alone
+        # A comparison shows its models by their paths, and that of merged adapters is only a digest.
+        shown = path if named.setting == CONTESTANTS else model
+        return _Input(path=shown, files=list_files(model, Path(os.path.abspath(shown))))
+    if path.exists():
+        return _Input(path=path, files=list_files(path))
+    if not os.path.isabs(named.written):
+        raise ConfigError(f"{named.setting}={named.written}: there is no such file or folder")
+    return None
 
 
-def _files_in(path: Path) -> list[Path]:
-    if not path.is_dir():
-        return [path]
-    found = []
-    for place, folders, names in os.walk(path, followlinks=True):
-        folders[:] = [one for one in folders if not one.startswith(".")]
-        found += [Path(place, name) for name in names if not name.startswith(".") and Path(place, name).is_file()]
-    return found
+def _find_database(path: Path) -> _Input:
+    return _Input(path=path, files=list_files_of_database(path))
 
 
-def _list_tasks(config: JobConfig) -> list[SqlTask]:
-    """The questions that may name a database outside the folders of the settings."""
+def _join_inputs(inputs: Collection[_Input]) -> tuple[Path, dict[str, Path]]:
+    """The folder that holds them all, and their files by their places in it."""
+    files: Files = {}
+    folders = set()
+    for found in inputs:
+        for place, file in found.files.items():
+            if not files.setdefault(place, file).samefile(file):
+                raise ConfigError(f"{file} and {files[place]} would get one place: name them without `..`")
+        # A path such as ../shop/shop.sqlite needs the folders through which it leads.
+        passed = [Path(os.path.abspath(folder)) for folder in found.path.parents if folder.name == ".."]
+        folders |= {found.place.parent, *passed}
+    root = Path(os.path.commonpath(folders))
+    return root, {place.relative_to(root).as_posix(): file for place, file in sorted(files.items())}
+
+
+def _list_staying(config: JobConfig, sent: Collection[_Input], databases: list[_Input]) -> list[_Input]:
+    """Loads the questions with `sent` in another place, as the job will. Returns the databases whose paths stay."""
+    if not sent or not databases:
+        return databases
+    root, files = _join_inputs([*sent, *databases])
+    places = {found.place for found in sent}
+    with tempfile.TemporaryDirectory() as folder:
+        _link_files(files, Path(folder))
+
+        def move(value: str, _: object) -> str:
+            place = Path(os.path.abspath(value))
+            return str(Path(folder, place.relative_to(root))) if place in places else value
+
+        named = _list_databases(change_paths(absolute(config, Path.cwd()), move))
+    return [database for database in databases if database.path in named]
+
+
+def _link_files(files: Mapping[str, Path], folder: Path) -> None:
+    for place, file in files.items():
+        (folder / place).parent.mkdir(parents=True, exist_ok=True)
+        (folder / place).symlink_to(file)
+
+
+def _refuse_unshared(databases: Iterable[_Input], is_shared: IsShared) -> None:
+    for database in databases:
+        if not is_shared(list_with_logs(database.files)):
+            raise ConfigError(
+                f"a question names its database by the absolute path {database.path}, which means another place on "
+                "the cluster: write it relative to the file of questions, or share it and give --base FOLDER"
+            )
+
+
+def _list_databases(config: JobConfig) -> list[Path]:
+    """The databases of the questions that are files of this machine, and that the job does not make itself."""
+    here = absolute(config, Path.cwd())
+    data = [named for named in list_named_paths(here) if named.setting.startswith("data.")]
+    try:
+        tasks = _load_questions(here)
+    except (DatabasesMissing, BenchmarkError):
+        places = [named.written for named in data if named.setting.endswith((".database", ".databases"))]
+        if all(os.path.exists(place) or on_server(place) for place in places):
+            raise
+        return []  # they are on the head
+    # The job makes the databases of WikiTableQuestions from the tables below data.root, and those of the demo.
+    named = {database for task in tasks if not isinstance(task.answer, WtqAnswer) for database in task.databases}
+    made = [folder.written for folder in data if folder.role == "output"]
+    # The script of a row travels in its file of questions.
+    paths = (Path(database) for database in named if not on_server(database) and not is_row_script(database))
+    return sorted(path for path in paths if key_of(path) is None and not any(map(path.is_relative_to, made)))
+
+
+def _load_questions(config: JobConfig) -> list[SqlTask]:
+    """Those that may name a database outside the folders of the settings."""
     if isinstance(config, TrainConfig):
         tasks = load_tasks(config.data, transcripts_suffice=True, unlabelled=config.algo.teacher is not None)
         return [*tasks.sft, *tasks.train, *tasks.heldout]
-    if isinstance(config, JsonlBenchmark):
-        return [question.task for question in load_jsonl(config.data, None, unanswerable=True).questions]
-    if isinstance(config, DialogBenchmark) and isinstance(config.data, DialogLines):
-        return [question.task for question in load_dialogs(config.data, None).questions]
+    data = dict(config)["data"]
+    if isinstance(data, JsonlQuestions):
+        agents, budget = isinstance(config, AgentBenchmark), config.execution.budget
+        found = load_jsonl(data, None, agents=agents, unanswerable=True, budget=budget)
+        return [question.task for question in found.questions]
+    if isinstance(data, DialogLines):
+        return [question.task for question in load_dialogs(data, None).questions]
     return []
-
-
-def _databases(config: JobConfig) -> set[Path]:
-    # The job makes the databases of WikiTableQuestions from the tables below data.root.
-    sent = (task for task in _list_tasks(config) if not isinstance(task.answer, WtqAnswer))
-    named = {one for task in sent for one in task.databases}
-    # The script of a row travels in its file of questions.
-    paths = {Path(os.path.abspath(one)) for one in named if not on_server(one) and not is_row_script(one)}
-    return {path for path in paths if key_of(path) is None}  # the job makes the demo's databases itself
-
-
-def _with_companions(database: Path) -> list[Path]:
-    """With its edited semantic model, and the log in which SQLite or DuckDB keep the newest rows."""
-    beside = (file_beside(str(database)), Path(f"{database}-wal"), Path(f"{database}.wal"))
-    return [*list_database_files(database), *(file for file in beside if file is not None and file.is_file())]
-
-
-def _list_unmoved(config: JobConfig, root: Path, files: set[Path], paths: Collection[Path]) -> list[Path]:
-    """Loads the questions with `paths` in another place, as the job will. Returns the databases that stay behind."""
-    with tempfile.TemporaryDirectory() as place:
-        for file in files:
-            link = Path(place, file.relative_to(root))
-            link.parent.mkdir(parents=True, exist_ok=True)
-            link.symlink_to(file)
-
-        def move(value: str, _: object) -> str:
-            path = Path(os.path.abspath(value))
-            moved = Path(place, path.relative_to(root)) if path in paths else path
-            return str(moved) if moved.exists() else value
-
-        databases = sorted(_databases(change_paths(config, move)))
-        return [database for database in databases if files.intersection(list_database_files(database))]
-
-
-def _digest(files: Mapping[str, Path]) -> str:
-    digest = hashlib.sha256()
-    for name, file in files.items():
-        with file.open("rb") as opened:
-            digest.update(os.fsencode(name) + b"\0" + hashlib.file_digest(opened, "sha256").digest())
-    return digest.hexdigest()[:20]

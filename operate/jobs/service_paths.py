@@ -4,70 +4,80 @@ What the job writes goes into the service's folder. What it reads is sent, unles
 """
 
 import os
+from collections.abc import Collection, Mapping
 from dataclasses import dataclass
 from pathlib import Path
 
 from conf.errors import ConfigError
-from conf.paths import MODELS, absolute, path_settings, split_checkpoint
+from conf.paths import split_checkpoint
 from conf.web.run_address import names_run, parse_run_address
-from operate.jobs.inputs import JobConfig, Paths, gather_inputs
-from operate.jobs.sent_files import hash_file
+from operate.jobs.input_files import freeze_files
+from operate.jobs.inputs import gather_inputs, naming_unreadable_files
+from operate.jobs.named_paths import JobConfig, Paths, list_named_paths, write_paths
 from operate.jobs.service_client import ServiceClient
 from operate.jobs.uploader import Uploader
 from records.project_paths import find_project
 
-_WRITTEN = ("run.dir", "run.index", "sft.cache", "output")
-_STORE = "reward.memory.store"
-"""A job reads it if it exists, and makes it otherwise."""
-_CACHES = "runs/.cache/"
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class LocatedRuns:
+    settings: Paths
+    folders: tuple[str, ...] = ()
+    """The new values. They are the head's, also where this machine sees them."""
+    after: tuple[str, ...] = ()
+    """As in `Submission`."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class HeadPaths:
     settings: Paths
-    inputs: str | None = None
-    after: tuple[str, ...] = ()
-    """Both as in `Submission`."""
+    inputs: str | None
+    """As in `Submission`."""
+    folder: Path
+    """The folder of these inputs on the head."""
 
 
-def locate_runs(config: JobConfig, service: ServiceClient) -> HeadPaths:
+def locate_runs(config: JobConfig, service: ServiceClient) -> LocatedRuns:
     """Puts a run's folder in the place of its address. Raises QuorumError."""
-    settings: Paths = {}
-    after = []
-    for name, value in path_settings(config).items():
-        if not names_run(name, value):
+    moved, after = {}, []
+    for named in list_named_paths(config):
+        if not names_run(named.setting, named.written):
             continue
-        if name not in MODELS:
-            raise ConfigError(f"{name}={value}: only model.path takes the address of a run, and algo.teacher does")
-        address, checkpoint = split_checkpoint(Path(value))
+        if named.role != "policy":
+            raise ConfigError(f"{named.setting}={named.written}: only a setting for a model takes the address of a run")
+        address, checkpoint = split_checkpoint(Path(named.written))
         run = parse_run_address(address)
         assert run is not None
         folder = service.locate_run(run)
         if not os.path.isabs(folder):
             raise ConfigError(f"{run} is kept in the bucket {folder}: fetch its model with `quorum export` first")
-        settings[name] = folder if checkpoint is None else f"{folder}@{checkpoint}"
+        moved[named] = folder if checkpoint is None else f"{folder}@{checkpoint}"
         if checkpoint is None or not checkpoint.isdecimal():  # its best or last model is not known before its end
             after.append(run.run)
-    return HeadPaths(settings=settings, after=tuple(after))
+    return LocatedRuns(settings=write_paths(config, moved), folders=tuple(moved.values()), after=tuple(after))
 
 
-def place_on_head(config: JobConfig, service: ServiceClient) -> HeadPaths:
-    """Sends the inputs that the head lacks. Raises QuorumError."""
-    folder, here = Path(service.about.folder), path_settings(absolute(config, Path.cwd()))
-    outputs: Paths = {
-        name: _place_output(value, folder / "benchmarks" if name == "output" else folder)
-        for name, value in path_settings(config).items()
-        if name in _WRITTEN or value.startswith(_CACHES) or (name == _STORE and not os.path.exists(here[name]))
+def place_on_head(
+    config: JobConfig, service: ServiceClient, *, on_head: Collection[str], functions: Mapping[Path, Path]
+) -> HeadPaths:
+    """Sends the inputs that the head lacks. The paths `on_head` stay as they are. `functions` are the files of reward
+    functions by their places. Raises QuorumError.
+    """
+    folder, uploader, paths = Path(service.about.folder), Uploader(service), list_named_paths(config)
+    outputs = {
+        named: _place_output(named.written, folder / "benchmarks" if named.setting == "output" else folder)
+        for named in paths
+        if named.role == "output"
     }
-    uploader = Uploader(service)
-    try:
-        inputs = gather_inputs(config, left_out=outputs.keys(), is_shared=uploader.is_shared)
-        uploader.check_sizes(inputs.files.values())
-        sent = {place: hash_file(file) for place, file in inputs.files.items()}
-        digest = uploader.send_inputs(sent) if inputs.paths else None
-    except OSError as error:
-        raise ConfigError(f"{error.filename} cannot be sent: {error.strerror}") from error
-    return HeadPaths(settings=outputs | inputs.write_settings(f"{folder}/inputs/{digest}"), inputs=digest)
+    with naming_unreadable_files():
+        left_out = [named for named in paths if named.written in on_head]
+        inputs = gather_inputs(config, left_out=left_out, is_shared=uploader.is_shared)
+        files = inputs.files | {place.as_posix(): file for place, file in functions.items()}
+        uploader.check_sizes(files.values())
+        digest = uploader.send_inputs(freeze_files(files)) if files or inputs.paths else None
+    place = folder / "inputs" / (digest or "")
+    settings = write_paths(config, outputs) | inputs.write_settings(str(place))
+    return HeadPaths(settings=settings, inputs=digest, folder=place)
 
 
 def _place_output(value: str, folder: Path) -> str:

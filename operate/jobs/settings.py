@@ -1,36 +1,34 @@
 """Completes a job's settings for the cluster: every default is written out, and paths are valid on every machine."""
 
+import os
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
-from typing import TYPE_CHECKING
-
-from pydantic import BaseModel
+from typing import Self
 
 from conf.errors import ConfigError
 from conf.load import load, quoted
 from conf.passwords import NO_PASSWORD
-from conf.paths import path_settings, relative_paths, runs_bucket
+from conf.paths import relative_paths, runs_bucket
+from conf.schema.agent import AgentBenchmark
 from conf.schema.benchmark import (
-    BenchmarkConfig,
     BirdBenchmark,
     DemoBenchmark,
     DialogBenchmark,
     JsonlBenchmark,
-    ModelSource,
     SpiderBenchmark,
     WtqBenchmark,
 )
+from conf.schema.head_to_head import HOSTED_MODEL, HeadToHeadConfig
 from conf.schema.learner import PretrainedModel
 from conf.schema.root import TrainConfig
+from conf.settings_file import settings
 from conf.shipped import SHIPPED
 from conf.web.run_address import names_run
-from operate.jobs.functions import find_functions, write_setting
-from operate.jobs.service_client import find_service
+from operate.jobs.functions import find_functions, pack_functions, write_setting
+from operate.jobs.named_paths import NAMED_IN_WORDS, JobConfig, Paths, list_named_paths, write_paths
+from operate.jobs.service_client import ServiceClient, find_service
 from records.model_folder import read_choice
-
-if TYPE_CHECKING:
-    from operate.jobs.inputs import JobConfig, Paths
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -38,7 +36,7 @@ class Kind:
     """A command that can be submitted as a job."""
 
     module: str
-    schema: type["JobConfig"]
+    schema: type[JobConfig]
     primary: str
 
 
@@ -47,12 +45,15 @@ ON_CLUSTER = "++cluster.address=auto"
 
 KINDS = {
     ("train",): Kind(module="trainer", schema=TrainConfig, primary="train"),
+    ("sft",): Kind(module="trainer.sft", schema=TrainConfig, primary="train"),
     ("bench", "spider"): Kind(module="benchmarks.spider", schema=SpiderBenchmark, primary="benchmark_spider"),
     ("bench", "bird"): Kind(module="benchmarks.bird", schema=BirdBenchmark, primary="benchmark_bird"),
     ("bench", "wtq"): Kind(module="benchmarks.wtq", schema=WtqBenchmark, primary="benchmark_wtq"),
     ("bench", "demo"): Kind(module="benchmarks.demo", schema=DemoBenchmark, primary="benchmark_demo"),
     ("bench", "dialog"): Kind(module="benchmarks.dialog", schema=DialogBenchmark, primary="benchmark_dialog"),
     ("bench", "jsonl"): Kind(module="benchmarks.jsonl", schema=JsonlBenchmark, primary="benchmark_jsonl"),
+    ("bench", "agent"): Kind(module="benchmarks.agent", schema=AgentBenchmark, primary="benchmark_agent"),
+    ("bench", "head_to_head"): Kind(module="benchmarks.head_to_head", schema=HeadToHeadConfig, primary="head_to_head"),
 }
 
 
@@ -65,11 +66,10 @@ class JobSettings:
     """The folder of the results."""
     cpus: int
     """CPUs that its actors request from Ray."""
-    starter: str | None = None
-    """See `find_starter`."""
-    teacher_starter: str | None = None
+    starters: tuple[str, ...] = ()
+    """See `find_starters`."""
     functions: tuple[str, ...] = ()
-    """The entries of reward.functions, if their files travel with the job."""
+    """The entries of reward.functions, if their files travel in the job's package."""
     inputs: str | None = None
     after: tuple[str, ...] = ()
     reserves: bool = True
@@ -113,53 +113,95 @@ def prepare(kind: Kind, overrides: Sequence[str], base: Path | None, address: st
     a bucket gets its inputs through that bucket, and any other job through the service at `address`. Raises
     QuorumError.
     """
-    arguments = [*overrides, ON_CLUSTER]
-    config = load(kind.schema, kind.primary, arguments)
-    specs = config.reward.function_specs if isinstance(config, TrainConfig) else []
+    arguments = (*overrides, ON_CLUSTER)
+    typed = load(kind.schema, kind.primary, arguments)
+    specs = typed.reward.function_specs if isinstance(typed, TrainConfig) else []
     functions, must_send = find_functions(specs, base)
-    service, inputs = find_service(address), None
-    after: tuple[str, ...] = ()
-    if service is not None:
-        from operate.jobs.service_paths import locate_runs, place_on_head  # slow to import
-
-        runs = locate_runs(config, service)
-        if runs.settings:
-            arguments, after = [*arguments, *_write_paths(runs.settings)], runs.after
-            config = load(kind.schema, kind.primary, arguments)
-    if service is not None and base is None and runs_bucket(config) is None:
-        placed = place_on_head(config, service)
-        paths, inputs = placed.settings, placed.inputs
-    else:
-        paths = _place_without_service(config, base)
-    # The job's working directory is its package: what was relative is said again.
-    arguments += _write_paths(paths)
-    if functions:
-        arguments.append(write_setting(functions))
-    final = load(kind.schema, kind.primary, arguments)
+    job = _Draft(kind=kind, arguments=arguments, config=typed, functions=functions if must_send else ())
+    job = job.add([*_write_loaded_values(typed, arguments), *([write_setting(functions)] if functions else [])])
+    service = find_service(address)
+    job = _place_without_service(job, base) if service is None else _place_with_service(job, base, service)
+    config = job.config
     return JobSettings(
-        arguments=tuple(arguments),
-        name=_name(final),
-        folder=_folder(final),
-        cpus=_cpus(final),
-        starter=find_starter(final),
-        teacher_starter=find_teacher_starter(final),
-        functions=functions if must_send else (),
-        inputs=inputs,
-        after=after,
-        reserves=not isinstance(final, BenchmarkConfig) or final.model.path is not None,
+        arguments=job.arguments,
+        name=config.run.name if isinstance(config, TrainConfig) else Path(config.output).name,
+        folder=_folder(config),
+        cpus=_cpus(config),
+        starters=find_starters(config),
+        functions=job.functions,
+        inputs=job.inputs,
+        after=job.after,
+        reserves=_starts_engines(typed),
     )
 
 
-def _place_without_service(config: "JobConfig", base: Path | None) -> "Paths":
-    for name, value in path_settings(config).items():
-        if names_run(name, value):
-            raise ConfigError(f"{name}={value}: only a job of the trainer service can read a run by its address")
-    relative = relative_paths(config, base or Path.cwd())
+@dataclass(frozen=True, kw_only=True, slots=True)
+class _Draft:
+    """A job whose paths are getting their places. The fields are those of `JobSettings`."""
+
+    kind: Kind
+    arguments: tuple[str, ...]
+    config: JobConfig
+    """What the arguments give."""
+    functions: tuple[str, ...]
+    inputs: str | None = None
+    after: tuple[str, ...] = ()
+
+    def add(self, added: Sequence[str]) -> Self:
+        if not added:
+            return self
+        arguments = (*self.arguments, *added)
+        return replace(self, arguments=arguments, config=load(self.kind.schema, self.kind.primary, arguments))
+
+    def move(self, paths: Paths) -> Self:
+        """The job's working directory is its package, so what was relative is said again."""
+        return self.add([f"++{name}={_written(path)}" for name, path in paths.items()])
+
+
+def _write_loaded_values(config: JobConfig, arguments: Sequence[str]) -> list[str]:
+    """What was read from files while the settings were loaded. The job loads them before it has any input."""
+    prompt = config.prompt
+    values: dict[str, object] = {}
+    if prompt.file is not None:
+        values |= {"prompt.file": None, "prompt.system": prompt.system, "prompt.user": prompt.user}
+    if prompt.selector is not None and not any(prompt.selector in argument for argument in arguments):
+        values["prompt.selector"] = prompt.selector
+    if isinstance(config, TrainConfig) and config.reward.memory.store is not None:
+        embedder = config.reward.memory.embedder.model_dump(exclude_unset=True)
+        values |= {f"reward.memory.embedder.{name}": value for name, value in embedder.items()}
+    return [f"++{setting}" for setting in settings(values)]
+
+
+def _place_with_service(job: _Draft, base: Path | None, service: ServiceClient) -> _Draft:
+    from operate.jobs.service_paths import locate_runs, place_on_head  # slow to import
+
+    runs = locate_runs(job.config, service)
+    job = replace(job.move(runs.settings), after=runs.after)
+    if base is not None or runs_bucket(job.config) is not None:
+        return _place_without_service(job, base)
+    # Among the inputs, a changed function does not make a new package, which may hold a model's adapters.
+    placed = place_on_head(job.config, service, on_head=runs.folders, functions=pack_functions(job.functions)[0])
+    if job.functions:
+        job = job.add([pack_functions(job.functions, placed.folder)[1]])
+    return replace(job.move(placed.settings), inputs=placed.inputs, functions=())
+
+
+def _place_without_service(job: _Draft, base: Path | None) -> _Draft:
+    config, start = job.config, base or Path.cwd()
+    paths = list_named_paths(config)
+    for named in paths:
+        if names_run(named.setting, named.written):
+            raise ConfigError(
+                f"{named.setting}={named.written}: only a job of the trainer service can read a run by its address"
+            )
     key = runs_bucket(config)
     if base is None and key is not None and isinstance(config, TrainConfig):
         from operate.jobs.inputs import send_inputs  # slow to import
 
-        return send_inputs(config, key)
+        return job.move(send_inputs(config, key))
+    in_words = [named for named in paths if named.setting in NAMED_IN_WORDS and not os.path.isabs(named.written)]
+    located = {named: str(path) for named in in_words if (path := named.locate(start)) is not None}
+    relative = relative_paths(config, start) | write_paths(config, located)
     if base is None and relative:
         raise ConfigError(
             f"{', '.join(relative)}: a relative path means another place on each machine: make it absolute, "
@@ -167,53 +209,50 @@ def _place_without_service(config: "JobConfig", base: Path | None) -> "Paths":
             + "; without such a folder, set run.dir=s3://BUCKET/FOLDER" * isinstance(config, TrainConfig)
             + ". This is Ray's own address: the trainer service, usually on port 8266, would take the files"
         )
-    return relative
+    return job.move(relative)
 
 
-def find_starter(config: BaseModel) -> str | None:
-    """The adapters that a job needs: those of model.starter, or of the shipped model that model.path names."""
+def find_starters(config: JobConfig) -> tuple[str, ...]:
+    """The adapters that a job needs: those of model.starter, and of each shipped model that it names."""
     model = dict(config).get("model")
-    if isinstance(model, PretrainedModel) and model.starter is not None:
-        return model.starter
-    if isinstance(model, PretrainedModel | ModelSource) and model.path in SHIPPED:
-        return read_choice(model.path).starter
-    return None
+    own = model.starter if isinstance(model, PretrainedModel) else None
+    policies = [named for named in list_named_paths(config) if named.role == "policy" and named.written in SHIPPED]
+    shipped = [read_choice(named.written).starter for named in policies if not (own and named.setting == "model.path")]
+    return tuple(dict.fromkeys(filter(None, (own, *shipped))))
 
 
-def find_teacher_starter(config: BaseModel) -> str | None:
-    """The adapters of the shipped model that algo.teacher names."""
-    teacher = config.algo.teacher if isinstance(config, TrainConfig) else None
-    return read_choice(teacher).starter if teacher in SHIPPED else None
+def find_starter(config: JobConfig) -> str | None:
+    return next(iter(find_starters(config)), None)
 
 
-def _name(config: BaseModel) -> str:
+def find_teacher_starter(config: JobConfig) -> str | None:
+    return next(iter(find_starters(config)[1:]), None)
+
+
+def _starts_engines(config: JobConfig) -> bool:
     if isinstance(config, TrainConfig):
-        return config.run.name
-    assert isinstance(config, BenchmarkConfig)
-    return Path(config.output).name
+        return True
+    if isinstance(config, HeadToHeadConfig):
+        local = [model for model in config.models if not HOSTED_MODEL.fullmatch(model)]
+        return any(model.endswith(".gguf") or not os.path.isfile(model) for model in local)
+    return config.model.path is not None
 
 
-def _folder(config: BaseModel) -> str:
+def _folder(config: JobConfig) -> str:
     if isinstance(config, TrainConfig):
         key = runs_bucket(config)
         return str(Path(config.run.dir) / config.run.name) if key is None else f"s3://{key}/{config.run.name}"
-    assert isinstance(config, BenchmarkConfig)
     return config.output
 
 
-def _cpus(config: BaseModel) -> int:
+def _cpus(config: JobConfig) -> int:
     if isinstance(config, TrainConfig):
         rollout, learner = config.rollout, config.learner
         teachers = 0 if config.algo.teacher_model is None else 1
         if config.cluster.accelerator == "gpu":
             return rollout.workers + learner.ranks + teachers
         return rollout.workers * rollout.engine.threads + (learner.ranks + teachers) * learner.threads
-    assert isinstance(config, BenchmarkConfig)
     return config.workers * (1 if config.cluster.accelerator == "gpu" else config.engine.threads)
-
-
-def _write_paths(paths: "Paths") -> list[str]:
-    return [f"++{name}={_written(path)}" for name, path in paths.items()]
 
 
 def _written(path: str | tuple[str, ...]) -> str:

@@ -66,11 +66,9 @@ def source_files(root: Path, module: str = "trainer") -> list[Path]:
     return sorted(found)
 
 
-def stage(
-    root: Path, folder: Path, module: str = "trainer", starter: str | None = None, teacher_starter: str | None = None
-) -> int:
-    """Copies the source into the empty `folder`, and the adapters of model.starter and of the teacher if they come with
-    Quorum. Returns the size in bytes. Raises PackageTooLarge, StarterUnfit.
+def stage(root: Path, folder: Path, module: str = "trainer", starters: Sequence[str] = ()) -> int:
+    """Copies the source into the empty `folder`, and those of the adapters `starters` that come with Quorum. Returns
+    the size in bytes. Raises PackageTooLarge, StarterUnfit.
     """
     files = source_files(root, module)
     sizes = {file: (root / file).stat().st_size for file in files}
@@ -82,7 +80,7 @@ def stage(
             f"the largest file is {largest} with {sizes[largest] / 2**20:.0f} MiB"
         )
     # A file that only the cluster has cannot be read here.
-    here = [one for one in (starter, teacher_starter) if one and starter_file(one).is_file()]
+    here = [starter for starter in starters if starter_file(starter).is_file()]
     for adapters in dict.fromkeys(file for one in here for file in list_starter_files(one)):
         if adapters.parent == SHIPPED:
             files.append(adapters.relative_to(SHIPPED.parents[2]))
@@ -125,6 +123,7 @@ def submit(
     arguments: Sequence[str],
     name: str,
     folder: str,
+    starters: Sequence[str] = (),
     starter: str | None = None,
     teacher_starter: str | None = None,
     functions: Sequence[str] = (),
@@ -132,7 +131,7 @@ def submit(
     """Submits `python -m module arguments`. Returns the job's id. Raises SubmitFailed, PackageTooLarge."""
     command = [python, module, *arguments]
     with tempfile.TemporaryDirectory(prefix="quorum-package-") as package:
-        stage(CONF.parent, Path(package), module, starter, teacher_starter)
+        stage(CONF.parent, Path(package), module, [*starters, *filter(None, (starter, teacher_starter))])
         job = describe_job(
             name_job(name),
             command=command,
@@ -158,7 +157,7 @@ def submit_to_service(service: ServiceClient, *, python: str, module: str, setti
     identity = name_job(settings.name)
     with tempfile.TemporaryDirectory(prefix="quorum-package-") as scratch:
         package = Path(scratch, "source")
-        stage(CONF.parent, package, module, settings.starter, settings.teacher_starter)
+        stage(CONF.parent, package, module, settings.starters)
         packed = stage_functions(settings.functions, package)
         try:
             submission = Submission(

@@ -16,7 +16,7 @@ from conf.schema.agent import AgentBenchmark
 from conf.schema.learner import PretrainedModel
 from conf.schema.root import TrainConfig
 from operate.export.folder import card, export
-from operate.jobs.inputs import _inputs
+from operate.jobs.inputs import gather_inputs
 from records.checkpoint import CheckpointInvalid
 from records.heldout import HELDOUT, SFT_HELDOUT, Evaluated, write_evaluations
 from records.index.ranking import ranking
@@ -52,7 +52,8 @@ def test_model_path_means_the_checkpoint_that_ask_opens(run, end, step):  # noqa
     policy = run / "checkpoints" / f"step-{step:06d}" / "policy"
     assert find(f"{run}{end}") == trained_run(Path(f"{run}{end}"), None).policy == policy
     assert find(policy.parent) == find(policy) == policy
-    assert dict(_inputs({"model.path": f"mine{end}"}, {"model.path": f"{run}{end}"})) == {"model.path": policy}
+    sent = gather_inputs(load(TrainConfig, "train", ["model=pretrained", f"model.path={run}{end}"]))
+    assert {file.parent for file in sent.files.values()} == {policy}
     assert carried_by(f"{run}{end}").prompt.max_tokens == 192
 
 

@@ -36,14 +36,19 @@ def test_a_job_gets_only_the_package_of_its_kind(tmp_path):
 
 def test_a_training_gets_the_starter_adapters_that_it_names(tmp_path):
     settings = prepare(KINDS["train",], ["experiment=one_database", "data.train=a", "data.heldout=b"], tmp_path)
-    stage(ROOT, tmp_path / "package", "trainer", settings.starter)
+    stage(ROOT, tmp_path / "package", "trainer", settings.starters)
     assert (tmp_path / "package/rollout/models/starters/smollm2_135m.safetensors").is_file()
 
 
 def test_a_job_also_gets_the_adapters_beneath_those_that_it_names(tmp_path):
-    stage(ROOT, tmp_path, "trainer", "smollm2_135m_grpo")
+    stage(ROOT, tmp_path, "trainer", ["smollm2_135m_grpo"])
     sent = {file.stem for file in tmp_path.glob("rollout/models/starters/*.safetensors")}
     assert sent == {"smollm2_135m_grpo", "smollm2_135m_v2"}
+
+
+def test_a_comparison_gets_the_adapters_of_each_shipped_model(tmp_path):
+    named = ["data.questions=a", "models=[smollm2_135m_sql,smollm2_360m_sql,owner/model]", "output=b"]
+    assert prepare(KINDS["bench", "head_to_head"], named, tmp_path).starters == ("smollm2_135m", "smollm2_360m")
 
 
 def test_a_forgotten_large_file_is_named(tmp_path):

@@ -114,19 +114,19 @@ def test_a_teacher_without_room_is_refused_and_a_server_needs_none(settings, sai
 def test_a_job_gets_the_adapters_of_a_shipped_teacher_and_the_address_of_a_server(tmp_path):
     named = ["experiment=distil_smollm2", "data.train=a"]
     settings = prepare(KINDS["train",], named, tmp_path)
-    stage(ROOT, tmp_path, "trainer", settings.starter, settings.teacher_starter)
+    stage(ROOT, tmp_path, "trainer", settings.starters)
     sent = {file.stem for file in tmp_path.glob("rollout/models/starters/*.safetensors")}
     assert sent == {"smollm2_135m_v2", "smollm2_360m", "smollm2_360m_grpo"}
 
     served = prepare(KINDS["train",], [*named, f"algo.teacher={SERVER}"], tmp_path)
     assert configure(*served.arguments).algo.teacher == SERVER
-    assert (served.teacher_starter, served.cpus) == (None, settings.cpus - 2)
+    assert (served.starters, served.cpus) == (settings.starters[:1], settings.cpus - 2)
 
 
 def test_a_job_gets_the_folder_of_a_teacher_and_the_databases_of_questions_without_an_answer(tmp_path):
     write_model(tmp_path / "large", seed=1)
     config = configure(*write_questions(tmp_path), f"algo.teacher={tmp_path / 'large'}")
-    inputs = gather_inputs(config, left_out=["sft.cache"])
+    inputs = gather_inputs(config)
     assert {"large/model.safetensors", "large/tokenizer.json", "dogs.sqlite"} <= inputs.files.keys()
     assert inputs.write_settings("/head/inputs")["algo.teacher"] == "/head/inputs/large"
 

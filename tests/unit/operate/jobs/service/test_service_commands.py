@@ -65,7 +65,7 @@ def settings_of(served, job, schema=TrainConfig, primary="train"):
 def test_a_job_has_its_inputs_and_reward_function_after_the_submitters_files_are_gone(served, run):
     Path("my_reward.py").write_text("def short(completions, **kwargs):\n    return [0.0] * len(completions)\n")
     said = run("submit", *OWN, "reward.functions=my_reward.py:short")
-    assert "sending 2 of 2 input files" in said.err
+    assert "sending 3 of 3 input files" in said.err
     assert f"results: {served.address}/runs/mine;" in said.err
     database = Path("dogs.sqlite").read_bytes()
     Path.cwd().rename(Path.cwd().with_name("gone"))
@@ -76,7 +76,8 @@ def test_a_job_has_its_inputs_and_reward_function_after_the_submitters_files_are
     assert (config.run.dir, config.sft.cache) == (f"{served.folder}/runs", f"{served.folder}/runs/.cache/sft")
     served.await_driver(said.out.strip())
     with zipfile.ZipFile(served.ray.packages[0]) as package:
-        assert {"trainer/run.py", config.reward.function_specs[0].source} <= set(package.namelist())
+        assert "trainer/run.py" in package.namelist()
+    assert config.reward.function_specs[0].find_file().read_text().startswith("def short(")
 
 
 def test_only_what_the_head_lacks_is_sent(served, run):
