@@ -24,8 +24,8 @@
 # For GPUs, see compose.gpu.yaml.
 name: quorum
 
+# Each service has a tag of its own for the same layers: Compose builds in parallel, and two builds of one tag collide.
 x-node: &node
-  image: quorum:${QUORUM_TARGET:-cpu}
   build:
     context: ..
     dockerfile: docker/Dockerfile
@@ -53,6 +53,7 @@ x-node: &node
 services:
   head:
     <<: *node
+    image: quorum:${QUORUM_TARGET:-cpu}
     # `ray start`, without the calls to outside addresses that Ray's dashboard makes.
     command: python -m rewards.ray_quiet start --head --block --port=6379 --dashboard-host=0.0.0.0 --disable-usage-stats
     ports:
@@ -67,6 +68,7 @@ services:
 
   worker:
     <<: *node
+    image: quorum-worker:${QUORUM_TARGET:-cpu}
     command: ray start --block --address=head:6379 --disable-usage-stats
     depends_on:
       head:
@@ -74,6 +76,7 @@ services:
 
   jobs:
     <<: *node
+    image: quorum-jobs:${QUORUM_TARGET:-cpu}
     profiles: [jobs]
     # The drivers on the head see this folder too. The service waits for a head that is down.
     command: quorum jobs serve --dir /runs/service --host 0.0.0.0 --port 8266 --address http://head:8265
@@ -88,6 +91,7 @@ services:
 
   rewards:
     <<: *node
+    image: quorum-rewards:${QUORUM_TARGET:-cpu}
     command: quorum reward-server databases=/data host=0.0.0.0 port=8400
     environment:
       <<: *environment
@@ -102,6 +106,7 @@ services:
 
   serve:
     <<: *node
+    image: quorum-serve:${QUORUM_TARGET:-cpu}
     profiles: [serve]
     # Without one of the two keys it refuses to start.
     command: quorum serve /project --host 0.0.0.0 --port 8000

@@ -167,6 +167,11 @@ def test_compose_opens_ports_to_this_machine_alone_and_mounts_databases_read_onl
         assert service["environment"]["RAY_AUTH_TOKEN"].startswith("${RAY_AUTH_TOKEN:?")
 
 
+def test_compose_builds_each_tag_once():
+    tags = [service["image"] for service in read("compose.yaml")["services"].values() if "build" in service]
+    assert len(set(tags)) == len(tags) == 5
+
+
 def test_composes_reward_server_takes_valid_settings():
     words = shlex.split(read("compose.yaml")["services"]["rewards"]["command"])
     assert words[:2] == ["quorum", "reward-server"]
