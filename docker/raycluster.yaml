@@ -36,6 +36,8 @@ spec:
       spec:
         securityContext: {runAsNonRoot: true, runAsUser: 1000, fsGroup: 1000}
         automountServiceAccountToken: false
+        # Ray waits for every process of a stopped job, so something must reap the orphans among them.
+        shareProcessNamespace: true
         containers:
           - name: ray-head
             image: quorum:gpu

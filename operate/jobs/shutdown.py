@@ -12,7 +12,7 @@ from pathlib import Path
 from conf.errors import QuorumError
 from operate.jobs.client import FOLDER, JobInfo, JobsClient, JobsUnavailable, JobUnknown
 from operate.jobs.head import HEAD_FILE, running_head, stop_head
-from operate.jobs.submit import STOP_WAIT_S
+from operate.jobs.submit import TRAINING_STOP_WAIT_S
 from records.index.register import record_stopped
 
 logger = logging.getLogger(__name__)
@@ -27,7 +27,7 @@ def shut_down(*, file: Path = HEAD_FILE) -> bool:
     Raises HeadFailed.
     """
     head = running_head(file)
-    left = [] if head is None else end_jobs(JobsClient(head.address), limit_s=STOP_WAIT_S + GRACE_S)
+    left = [] if head is None else end_jobs(JobsClient(head.address), limit_s=TRAINING_STOP_WAIT_S + GRACE_S)
     ended = stop_head(file)
     record(left)
     return ended

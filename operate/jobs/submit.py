@@ -102,9 +102,9 @@ def stage_functions(entries: Sequence[str], folder: Path) -> list[str]:
     return [setting]
 
 
-STOP_WAIT_S = 60
-"""How long Ray waits between SIGTERM and SIGKILL when a job is stopped, seconds. A run writes its summary in this
-time."""
+STOP_WAIT_S, TRAINING_STOP_WAIT_S = 60, 2 * 3600
+"""Ray's longest wait between SIGTERM and SIGKILL when a job is stopped, seconds. It ends with the job's processes. A
+training gets an hour for checkpoint.grace_s, and one for its checkpoint: 440 GiB on a disk that takes 125 MiB/s."""
 
 NODES_S, PAUSE_S = 180.0, 1.0
 NO_NODE = "No available agent to submit job"
@@ -205,10 +205,11 @@ def describe_job(
 ) -> RayJob:
     """`command` is the interpreter, the module and its arguments. `packed` are those of `stage_functions`."""
     python, module, *arguments = command
+    wait_s = STOP_WAIT_S if module.startswith("benchmarks.") else TRAINING_STOP_WAIT_S
     return RayJob(
         id=identity,
         entrypoint=write_command(python, module, *arguments, *packed),
-        variables={CODE_VERSION: code, JOB_ID: identity, "RAY_JOB_STOP_WAIT_TIME_S": str(STOP_WAIT_S)},
+        variables={CODE_VERSION: code, JOB_ID: identity, "RAY_JOB_STOP_WAIT_TIME_S": str(wait_s)},
         metadata={ARGUMENTS: json.dumps(command), FOLDER: folder, CODE: code, RUN: name, SUBMITTER: submitter},
     )
 

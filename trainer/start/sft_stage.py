@@ -131,6 +131,7 @@ class Tuning:
         return receive
 
     def _report(self, rows: StageRows, progress: SftProgress) -> None:
+        self.session.folder.check_present()
         rows(progress)
         if self.session.wandb is not None:
             self.session.wandb.write_sft_stage()

@@ -1,5 +1,6 @@
 """Runs with a scripted policy and wandb's real client, which are stopped as Ray stops a job, or lose their folder."""
 
+import asyncio
 import os
 import shutil
 import signal
@@ -13,7 +14,7 @@ from records.checkpoint import finished_checkpoints, step_of
 from records.files import read_rows
 from records.run_folder import CHECKPOINTS, LEDGER, RunFolder, RunFolderError, read_summary
 from rewards.client import RewardServerLost
-from tests.support.runs.scripted_run import Scripted, train  # noqa: F401
+from tests.support.runs.scripted_run import OLDEST, Scripted, train  # noqa: F401
 from trainer.preemption import Preempted
 from trainer.recording.saved_step import describe_saved
 
@@ -92,6 +93,16 @@ def test_a_run_ends_with_its_folder(disturb, remove):
     with pytest.raises(RunFolderError, match="runs/mine was deleted or moved"):
         disturb(lambda _: remove(RUN), "checkpoint.every=2")
     assert not RUN.exists()
+
+
+def test_an_sft_stage_ends_with_the_folder_between_two_reports(train, monkeypatch):  # noqa: F811
+    async def fine_tuned(*_, name):
+        shutil.rmtree(RUN)
+        await asyncio.Event().wait()
+
+    monkeypatch.setattr("trainer.start.sft_stage.fine_tuned", fine_tuned)
+    with pytest.raises(RunFolderError, match="was deleted"):
+        train({"sql": OLDEST}, *SETTINGS)
 
 
 def test_it_leaves_a_new_run_of_the_same_name_alone(disturb):
