@@ -1,4 +1,7 @@
-"""Gives the database of a run's example question an address, for a submitter who does not see this machine's disk."""
+"""Gives the database of a run's example question an address, for a submitter who does not see this machine's disk.
+
+No database is copied into a bucket.
+"""
 
 import os
 import shutil
@@ -23,7 +26,7 @@ def is_small(database: str) -> bool:
 
 
 def share_database(database: str, run: Path, address: str) -> str | None:
-    """Returns how the submitter of the run at `address` names the database; None if it is too large to share. Raises
+    """Returns how the submitter of the run at `address` names the database; None if it cannot be shared. Raises
     OSError and DatabaseUnreadable.
     """
     if not os.path.exists(database):  # it is on a server
@@ -34,13 +37,15 @@ def share_database(database: str, run: Path, address: str) -> str | None:
     key = key_of(source)
     if key is not None and f"/{INPUTS}/" in key:  # it came through the bucket
         return f"s3://{key}"
+    if key_of(run) is not None:
+        return None
     companions = filter(os.path.isfile, map(source.with_name, name_companions(source.name)))
     files = {run / DATABASES / file.relative_to(source.parent): file for file in list_database_files(source)}
     files |= {run / DATABASES / file.name: file for file in companions}
     shutil.rmtree(run / DATABASES, ignore_errors=True)
     if is_small(database):
         _copy_files(files)
-    elif key_of(run) is not None or not _link_files(files):
+    elif not _link_files(files):
         shutil.rmtree(run / DATABASES, ignore_errors=True)
         return None
     return f"{address}/{DATABASES}/{source.name}"

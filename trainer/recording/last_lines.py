@@ -8,6 +8,7 @@ from collections.abc import Collection, Iterable, Iterator, Sequence
 from dataclasses import replace
 from pathlib import Path
 
+from conf.buckets import key_of
 from conf.output import replace_file
 from conf.web.run_address import make_plain
 from records.bucket.addresses import find_own_address
@@ -70,6 +71,8 @@ def suggest_question(run: Path, tasks: Sequence[SqlTask], solved: Collection[str
     address, example = find_own_address(run), choose_example(tasks, solved)
     if example is None:
         return None
+    if key_of(run) is not None and not os.environ.get(JOB_ID):  # the user is on this machine, and so is the database
+        return f"ask the model: {write_ask_command(address or run, example, find_program())}"
     if is_demo:  # its small databases lie deep in a cache
         example = copy_database(example, run)
     if address is None:

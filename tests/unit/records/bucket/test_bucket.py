@@ -8,6 +8,7 @@ import shutil
 import sqlite3
 import sys
 import time
+from contextlib import closing
 from dataclasses import replace
 from pathlib import Path
 
@@ -38,6 +39,7 @@ from records.index.register import Registration
 from records.model_folder import model_folder, whole_model
 from records.run_folder import LedgerRow, RunFolder, is_open
 from records.trained_run import trained_run
+from rewards.carriers import SqlTask
 from rollout.tasks import load_tasks
 from tests.support.commands.jobs_api import serve_jobs_api
 from trainer.command import TrainingCommand
@@ -389,12 +391,31 @@ def test_the_last_lines_of_a_job_work_on_another_machine(runs, host, project, tm
     assert report_command.main() == 0
     assert "quickstart" in Path(capsys.readouterr().out.strip()).read_text()
     assert not list((tmp_path / "b").rglob("*.sqlite"))
-    for line, folder in zip(lines, (".cache/inputs", "quickstart/databases"), strict=True):
-        *_, address, _, _, named = shlex.split(line)
-        assert (address, named.startswith(f"s3://{runs}/{folder}/")) == (f"s3://{runs}/quickstart", True)
-        database = name_databases([named])["dogs"]
-        assert database.is_relative_to(tmp_path / "b")
-        assert sqlite3.connect(database).execute(sent.gold_sqls[0]).fetchall() == [("Rex",)]
+    *_, address, _, _, named = shlex.split(lines[0])
+    assert (address, named.startswith(f"s3://{runs}/.cache/inputs/")) == (f"s3://{runs}/quickstart", True)
+    database = name_databases([named])["dogs"]
+    assert database.is_relative_to(tmp_path / "b")
+    assert sqlite3.connect(database).execute(sent.gold_sqls[0]).fetchall() == [("Rex",)]
+    assert lines[1].startswith("ask the model, beside your own copy of dogs.sqlite: ")
+    assert not [name for name in Bucket(f"{runs}/quickstart").files() if name.endswith(".sqlite")]
+
+
+@pytest.mark.parametrize("is_demo", [False, True])
+def test_a_training_uploads_no_database_and_its_example_names_the_users_own(runs, host, tmp_path, is_demo):
+    with closing(sqlite3.connect(file := tmp_path / "staff.sqlite")) as database, database:
+        database.execute("CREATE TABLE staff AS SELECT 'Zanzibar' AS office")
+    task = SqlTask(id="1", db_id="staff", question="Where?", gold_sqls=(), databases=(str(file),))
+    line = CommandLine(typed=("experiment=quickstart", f"run.dir=s3://{runs}"))
+    config = TrainingCommand("trainer").configure(line, tmp_path)
+    fetch_run(config)
+    with RunFolder(run := folder_of(config)) as folder, uploading(config):
+        begin(config, folder)
+        *_, address, _, _, named = shlex.split(suggest_question(run, [task], (), is_demo=is_demo))
+    bucket = Bucket(runs)
+    assert "quickstart/config.yaml" in bucket.files()
+    assert not [name for name in bucket.files() if b"Zanzibar" in bucket.read(name)]
+    assert address == f"s3://{runs}/quickstart"
+    assert name_databases([named])["staff"].samefile(file)
 
 
 def test_submit_refuses_what_would_not_arrive(runs, project):
