@@ -18,23 +18,24 @@ from conf.arguments import parser
 from conf.events import Lines, listening
 from conf.terminal import say, tell_errors
 from operate.export.folder import ExportFailed
-from operate.export.hub import check_push, push_folder
+from operate.export.hub import check_push, has_private_vocabulary, push_folder
 from operate.export.of_run import export_run
 from operate.export.without_run import export_model, is_model_without_run
+from records.run_settings import RunSettings
 
 
-def _export(arguments: Namespace) -> str:
-    """Writes the folder, and returns what it holds. Raises QuorumError."""
+def _export(arguments: Namespace) -> tuple[str, RunSettings | None]:
+    """Writes the folder. Returns what it holds, and the settings of its run if it has one. Raises QuorumError."""
     if not is_model_without_run(arguments.run):
         chosen = export_run(
             arguments.run, arguments.to, checkpoint=arguments.checkpoint, gguf=arguments.gguf, adapter=arguments.adapter
         )
-        return f"the {'adapters' if arguments.adapter else 'policy'} of step {chosen.step}"
+        return f"the {'adapters' if arguments.adapter else 'policy'} of step {chosen.step}", chosen.config
     if arguments.adapter or arguments.checkpoint is not None:
         option = "--adapter" if arguments.adapter else "--checkpoint"
         raise ExportFailed(f"{arguments.run} is a model and no run: leave out {option}")
     export_model(arguments.run, arguments.to, gguf=arguments.gguf)
-    return f"the model {arguments.run.name}"
+    return f"the model {arguments.run.name}", None
 
 
 @tell_errors
@@ -43,10 +44,11 @@ def main() -> int:
     if arguments.push_to_hub is not None:
         check_push(arguments.push_to_hub)
     with listening(Lines(say)):  # merging adapters takes a while
-        content = _export(arguments)
+        content, run = _export(arguments)
     sys.stdout.write(f"{arguments.to}: {content}\n")
     if arguments.push_to_hub is not None:
-        address = push_folder(arguments.to, arguments.push_to_hub, message=f"Add {content}")
+        only_private = run is not None and has_private_vocabulary(run)
+        address = push_folder(arguments.to, arguments.push_to_hub, message=f"Add {content}", only_private=only_private)
         sys.stdout.write(f"{address}\n")
     return 0
 

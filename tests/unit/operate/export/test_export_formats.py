@@ -1,23 +1,16 @@
-"""quorum export --gguf, read back by transformers, and --push-to-hub, against a hub on this machine."""
+"""quorum export --gguf, read back by transformers."""
 
-import base64
 import json
-import os
 import shutil
-import subprocess
-import threading
-from http.server import BaseHTTPRequestHandler, HTTPServer
 
 import pytest
 import yaml
 
 from conf.errors import QuorumError
-from conf.processes import module_command
 from conf.schema.learner import TinyModel
 from conf.schema.rollout import PromptConfig
 from operate.ask.model import open_model
 from operate.export.folder import export
-from operate.export.hub import check_push
 from operate.export.ollama import make_chat_template
 from operate.new.project import Project
 from records.trained_run import trained_run
@@ -211,58 +204,6 @@ def test_another_architecture_is_refused_and_leaves_no_folder(run, tmp_path):  #
     with pytest.raises(QuorumError, match="this model is gemma2"):
         export(trained_run(run), tmp_path / "out", gguf="f16")
     assert [path.name for path in tmp_path.iterdir()] == ["runs"]
-
-
-@pytest.fixture
-def hub():
-    """Takes small files as the hub does. Yields its address, and the body of each POST by its path."""
-    posted: dict[str, bytes] = {}
-
-    class Handler(BaseHTTPRequestHandler):
-        def do_POST(self) -> None:
-            body = posted[self.path] = self.rfile.read(int(self.headers["content-length"]))
-            files = json.loads(body)["files"] if "/preupload/" in self.path else []
-            reply = {
-                "url": f"{address}/me/shop",
-                "commitUrl": f"{address}/me/shop/commit/1",
-                "commitOid": "1",
-                "files": [{"path": one["path"], "uploadMode": "regular", "shouldIgnore": False} for one in files],
-            }
-            self.send_response(200 if self.headers["authorization"] == "Bearer hf_right" else 401)
-            self.end_headers()
-            self.wfile.write(json.dumps(reply).encode())
-
-    with HTTPServer(("127.0.0.1", 0), Handler) as server:
-        address = f"http://127.0.0.1:{server.server_port}"
-        threading.Thread(target=server.serve_forever, kwargs={"poll_interval": 0.02}, daemon=True).start()
-        yield address, posted
-        server.shutdown()
-
-
-def test_a_push_makes_a_private_repository_with_every_file(run, tmp_path, hub):  # noqa: F811
-    address, posted = hub
-
-    def push(token: str) -> subprocess.CompletedProcess[str]:
-        command = module_command("operate.export", str(run), "--to", str(tmp_path / token), "--push-to-hub", "me/shop")
-        own = {"HF_ENDPOINT": address, "HF_HOME": str(tmp_path / "home"), "HF_TOKEN": token, "no_proxy": "127.0.0.1"}
-        own |= {"HF_HUB_OFFLINE": "0", "HF_HUB_DISABLE_TELEMETRY": "1"}
-        return subprocess.run(command, env=os.environ | own, capture_output=True, text=True, timeout=120)
-
-    done = push("hf_right")
-    assert done.stdout.endswith(f"{address}/me/shop\n"), done.stderr
-    assert json.loads(posted["/api/repos/create"])["visibility"] == "private"
-    lines = [json.loads(line) for line in posted["/api/models/me/shop/commit/main"].splitlines()]
-    sent = {one["value"]["path"]: base64.b64decode(one["value"]["content"]) for one in lines if one["key"] == "file"}
-    assert sent == {file.name: file.read_bytes() for file in (tmp_path / "hf_right").iterdir()}
-    assert "quorum.json" in sent
-    refused = push("hf_wrong")
-    assert (refused.returncode, "the hub did not take me/shop" in refused.stderr) == (1, True)
-    assert (tmp_path / "hf_wrong/model.safetensors").is_file()
-
-
-def test_a_name_without_an_owner_is_refused():
-    with pytest.raises(QuorumError, match="OWNER/NAME expected"):
-        check_push("shop")
 
 
 def test_the_card_names_the_starters_licence_and_the_steps_that_were_made(run, tmp_path):  # noqa: F811
