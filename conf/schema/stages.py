@@ -225,6 +225,9 @@ class WandbConfig(Section):
     """Name of the project."""
     entity: Annotated[Word | None, Needs(".mode!=disabled")] = None
     """User or team that owns the project (null: your default)."""
+    texts: Annotated[bool | None, Needs(".mode!=disabled")] = None
+    """Also send tables of prompts, completions and errors, the texts among the settings of `prompt`, and the command
+    line. They hold your questions and stored values (null: only for public benchmarks and the demo)."""
 
 
 class LoggingConfig(Section):

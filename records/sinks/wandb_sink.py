@@ -1,5 +1,7 @@
 """Weights & Biases as a sink for metrics, completions and held-out answers. wandb is only imported when it is on.
 
+Questions, prompts and completions hold stored values, so wandb gets them only as logging.wandb.texts says.
+
 A failure of wandb never ends a run. It gives one warning, and wandb is sent nothing more.
 
 Every row arrives, because our step is a value in the row and the charts' axis. wandb's own step only counts rows: it
@@ -17,6 +19,10 @@ from typing import TYPE_CHECKING, Any, Literal, Self
 
 from conf.errors import QuorumError, first_line
 from conf.output import replace_text
+from conf.paths import kinds
+from conf.public_data import is_public
+from conf.schema.base import Kind
+from conf.schema.rollout import PromptConfig
 from conf.schema.stages import WandbConfig
 from records.files import Json, read_rows
 from records.heldout import SFT_HELDOUT, read_answers, read_evaluations
@@ -48,8 +54,9 @@ class WandbSink:
     Use it as a context manager: leaving it with an error marks the wandb run as failed.
     """
 
-    def __init__(self, run: "wandb.Run", folder: Path, opened: ExitStack | None = None) -> None:
-        """`opened` is closed after the wandb run has finished."""
+    def __init__(self, run: "wandb.Run", folder: Path, opened: ExitStack | None = None, *, texts: bool = False) -> None:
+        """`opened` is closed after the wandb run has finished. Without `texts`, it logs only numbers."""
+        self._texts = texts
         self._run = run
         self._opened = opened or ExitStack()
         self._folder = folder
@@ -60,13 +67,15 @@ class WandbSink:
     def write(self, row: Row) -> None:
         """The row of an evaluation takes its answers along, which the run's folder has by then."""
         values: Json = dict(row)
-        if row.get(_ACCURACY) is not None:
+        if self._texts and row.get(_ACCURACY) is not None:
             evaluated = read_answers(self._folder, values["step"])
             values[ANSWERS] = _build_table(list_answers(evaluated)) if evaluated else None
         self._log(values)
 
     def write_samples(self, groups: Sequence[ScoredGroup], *, step: int, version: int) -> None:
         """Logs a table of the groups' completions with their rewards."""
+        if not self._texts:
+            return
         rows = [sample_row(group, step=step, version=version) for group in groups]
         self._log({"step": step, COMPLETIONS: _build_table(list_completions(rows))})
 
@@ -74,7 +83,7 @@ class WandbSink:
         """Logs the rows that sft_metrics.jsonl has gained since the last call. Raises RecordsDamaged."""
         rows = list(read_rows(self._folder / SFT_METRICS))
         for row in rows[self._sft_rows :]:
-            if row.get(_ACCURACY) is not None:
+            if self._texts and row.get(_ACCURACY) is not None:
                 by_step = {one.step: one for one in read_evaluations(self._folder / SFT_HELDOUT)}
                 evaluated = by_step.get(row["step"])
                 row[ANSWERS] = _build_table(list_answers(evaluated)) if evaluated else None
@@ -145,6 +154,7 @@ def open_wandb(config: WandbConfig, *, folder: Path, name: str, run_config: Mapp
     mode = choose_mode(config, os.environ)
     if mode == "disabled":
         return None
+    texts = is_public(run_config.get("data", {})) if config.texts is None else config.texts
     with ExitStack() as opened:
         _set_variables(folder, opened)
         import wandb
@@ -160,15 +170,27 @@ def open_wandb(config: WandbConfig, *, folder: Path, name: str, run_config: Mapp
                 id=_run_id(folder),
                 resume="allow",
                 dir=folder,
-                config=dict(run_config),
-                settings=wandb.Settings(silent=True, console="off"),
+                config=dict(run_config) if texts else omit_prompt_texts(run_config),
+                # The metadata has the command line, which may hold the texts of a prompt.
+                settings=wandb.Settings(silent=True, console="off", x_disable_meta=not texts),
             )
         except Error as error:
             raise WandbUnavailable(
                 f"logging.wandb.mode={config.mode} could not start ({error}): log in with `wandb login`, "
                 "or set logging.wandb.mode=offline or disabled"
             ) from error
-        return WandbSink(run, folder, opened.pop_all())
+        return WandbSink(run, folder, opened.pop_all(), texts=texts)
+
+
+def omit_prompt_texts(run_config: Mapping[str, Any]) -> dict[str, Any]:
+    """The settings without the free texts of `prompt`, which a user wrote or a training learned from the database.
+
+    >>> omit_prompt_texts({"prompt": {"template": "finer", "system": "The offices are in Leeds."}})
+    {'prompt': {'template': 'finer'}}
+    """
+    free = {name for name, field in PromptConfig.model_fields.items() if Kind.WORD in kinds(field)}
+    prompt = {name: value for name, value in run_config.get("prompt", {}).items() if name not in free}
+    return {**run_config, "prompt": prompt}
 
 
 def _set_variables(folder: Path, opened: ExitStack) -> None:

@@ -41,7 +41,7 @@ def own_environment(tmp_path: Path) -> Iterator[None]:
 
 
 def open_offline(folder: Path) -> WandbSink:
-    sink = open_wandb(WandbConfig(mode="offline"), folder=folder, name="r", run_config={"seed": 0})
+    sink = open_wandb(WandbConfig(mode="offline", texts=True), folder=folder, name="r", run_config={"seed": 0})
     assert sink is not None
     return sink
 
@@ -151,6 +151,32 @@ def test_the_evaluations_of_sft_and_of_grpo_have_their_own_axes_and_answers(tmp_
     assert tuned["sft_stage/heldout_answers"] == [answer_record(5, "SELECT 2", correct=False)]
     assert grpo == {"step": 0, "eval/greedy_ex": 1.0, "heldout_answers": [answer_record(0, "SELECT 1", correct=True)]}
     assert (axes["sft_stage/eval/greedy_ex"], axes["eval/greedy_ex"]) == ("sft_stage/step", "step")
+
+
+@pytest.mark.parametrize(
+    ("data", "texts", "is_sent"),
+    [
+        ({"type": "jsonl"}, None, False),
+        ({"type": "mix", "spider": {}, "jsonl": {}}, None, False),
+        ({"type": "spider"}, False, False),
+        ({"type": "demo"}, None, True),
+        ({"type": "jsonl"}, True, True),
+    ],
+)
+def test_wandb_gets_texts_only_of_public_data_or_on_request(tmp_path, monkeypatch, data, texts, is_sent) -> None:
+    monkeypatch.setattr("sys.argv", ["quorum", "prompt.system=Cusco0"])
+    prompt = {"template": "finer", "system": "Cusco1", "user": "Cusco2", "database": "Cusco3", "selector": "Cusco4"}
+    config, settings = WandbConfig(mode="offline", texts=texts), {"data": data, "prompt": prompt}
+    with open_wandb(config, folder=tmp_path, name="r", run_config=settings) as sink:
+        sink.write_samples([scored_group("SELECT 'Cusco5'")], step=1, version=1)
+        StageRows(tmp_path)(SftProgress(step=5, steps=5, seconds=2.0, greedy_ex=0.0, heldout=evaluate(5, "Cusco6")))
+        sink.write_sft_stage()
+        HeldoutHistory(tmp_path).add(evaluate(1, "Cusco7"))
+        sink.write({"step": 1, "eval/greedy_ex": 0.5})
+    sent = b"".join(file.read_bytes() for file in (tmp_path / "wandb").rglob("*") if file.is_file())
+    assert [f"Cusco{number}".encode() in sent for number in range(8)] == [is_sent] * 8
+    assert b"finer" in sent
+    assert read_history(tmp_path)[0][-1]["eval/greedy_ex"] == 0.5
 
 
 def test_each_run_of_a_sweep_keeps_its_tables_in_its_own_folder(tmp_path: Path) -> None:
