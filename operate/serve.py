@@ -118,7 +118,7 @@ def environment(model: AskedModel) -> dict[str, str]:
     from rollout.vllm_backend import SOCKET, gpu_environment
 
     engine = model.engine
-    common = {"VLLM_NO_USAGE_STATS": "1"} | hiding_environment()
+    common = {"VLLM_NO_USAGE_STATS": "1", "GLOO_SOCKET_IFNAME": "lo"} | hiding_environment()
     if not room_in(tempfile.gettempdir(), SOCKET):
         common["VLLM_RPC_BASE_PATH"] = os.environ.get("VLLM_RPC_BASE_PATH") or new_short_folder()
     if model.accelerator == "gpu":

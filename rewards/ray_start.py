@@ -1,9 +1,9 @@
 """Starts a private Ray that ends with this process, or connects to a running cluster. Ray is imported at the first
 call.
 
-Guarantees: workers import this process's code, whatever the working directory contains. A private Ray also starts when
-TMPDIR is too long for sockets or the home folder is read-only. On a cluster, workers have their own copy of the code,
-and actors compare it with the driver's (rewards/same_code.py).
+Guarantees: workers import this process's code, whatever the working directory contains. A private Ray and its workers
+listen only on loopback. It also starts when TMPDIR is too long for sockets or the home folder is read-only. On a
+cluster, workers have their own copy of the code, and actors compare it with the driver's (rewards/same_code.py).
 """
 
 import os
@@ -40,6 +40,13 @@ KEEPALIVE, KEEPALIVE_MS = "RAY_grpc_keepalive_timeout_ms", 60_000
 under way, and a healthy worker is replaced."""
 NO_SPARE_WORKERS = {"enable_worker_prestart": False, "prestart_worker_first_driver": False}
 """Ray would start a worker for each core and wait for them. An actor with variables of its own can use none."""
+ON_LOOPBACK = {
+    "RAY_ENABLE_WINDOWS_OR_OSX_CLUSTER": "0",  # on Linux too; without it Ray replaces a node's address 127.0.0.1
+    "GLOO_SOCKET_IFNAME": "lo",
+    "NCCL_SOCKET_IFNAME": "lo",
+    "VLLM_HOST_IP": "127.0.0.1",
+}
+"""The environment of a Ray that no other machine joins. Its workers inherit it."""
 _MANY_WORKERS = re.compile(r"WARNING: \d+ \w+ worker processes have been started")
 _LONGEST_SOCKET = "ray/session_2026-01-01_00-00-00_000000_4194304/sockets/plasma_store"
 """Longest path of one of Ray's sockets inside its folder."""
@@ -75,7 +82,7 @@ def start_private_ray(cpus: int, *, metrics: bool = False) -> None:
 
     is_late = retry_if_exception_type(RayLate)
     for attempt in Retrying(retry=is_late, stop=stop_after_attempt(START_TRIES), after=kill_started, reraise=True):
-        with attempt, _omit_helpers(metrics=metrics):
+        with attempt, _omit_helpers(metrics=metrics), _keep_on_loopback():
             _init(
                 "on this machine",
                 address="local",  # it never joins another Ray that runs on this machine
@@ -162,6 +169,20 @@ def _omit_helpers(*, metrics: bool) -> Iterator[None]:
             if hasattr(owner, name):
                 changed.callback(setattr, owner, name, getattr(owner, name))
                 setattr(owner, name, instead)
+        yield
+
+
+@contextmanager
+def _keep_on_loopback() -> Iterator[None]:
+    """A Ray that starts in the block has the environment ON_LOOPBACK. This process may join a cluster later."""
+    with ExitStack() as changed:
+        if (constants := sys.modules.get("ray._private.ray_constants")) is not None:  # it has read its variable
+            changed.callback(setattr, constants, "ENABLE_RAY_CLUSTER", constants.ENABLE_RAY_CLUSTER)
+            vars(constants)["ENABLE_RAY_CLUSTER"] = False
+        changed.callback(os.environ.update, {name: os.environ[name] for name in ON_LOOPBACK if name in os.environ})
+        for name, value in ON_LOOPBACK.items():
+            os.environ[name] = value
+            changed.callback(os.environ.pop, name)
         yield
 
 

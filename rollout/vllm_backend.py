@@ -149,6 +149,7 @@ def _prepare_process(spec: EngineSpec) -> None:
         check_memory(Path(spec.model), spec.engine)
     if not room_in(tempfile.gettempdir(), SOCKET):
         os.environ.setdefault("VLLM_RPC_BASE_PATH", short_folder())
+    os.environ.setdefault("GLOO_SOCKET_IFNAME", "lo")  # an engine's processes are on one machine
     os.environ.update(hiding_environment())  # for the processes that vLLM starts
     if spec.engine.tensor_parallel_size > 1 and spec.log_file is not None:
         os.environ.update(_workers_log_environment(spec.log_file))

@@ -27,7 +27,7 @@ from conf.web.address import reserve_port
 from conf.web.cluster_token import token_file
 from operate.jobs.client import JobsClient
 from rewards import ray_quiet
-from rewards.ray_start import home_holds_token
+from rewards.ray_start import ON_LOOPBACK, home_holds_token
 
 HEAD_FILE = Path("runs/.cache/head.json")
 START_S = 120.0
@@ -75,7 +75,7 @@ def running_head(file: Path = HEAD_FILE) -> Head | None:
 
 def start_head(cpus: int, file: Path = HEAD_FILE) -> Head:
     """Starts a head whose Ray counts `cpus` CPUs. Returns when its Jobs API answers. Raises HeadFailed."""
-    environment = os.environ | {"RAY_AUTH_MODE": "token", "RAY_USAGE_STATS_ENABLED": "0"}
+    environment = os.environ | ON_LOOPBACK | {"RAY_AUTH_MODE": "token", "RAY_USAGE_STATS_ENABLED": "0"}
     ray = str(Path(sys.executable).with_name("ray"))
     _ensure_token(ray, environment)
     # The paths of Ray's sockets have about 100 characters: the folder's name must be short.

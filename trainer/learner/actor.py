@@ -42,8 +42,7 @@ ranks use the remaining time. The work of an engine needs one particular thread,
 def rank_options(config: LearnerConfig, cluster: ClusterConfig, *, beside_engines: bool) -> dict[str, Any]:
     """Options of the Ray actor: resources and environment.
 
-    On a private local Ray, a CPU rank reserves no core in Ray's count, because learner.threads limits it. All ranks of
-    a private Ray are on this machine and communicate over the loopback interface.
+    On a private local Ray, a CPU rank reserves no core in Ray's count, because learner.threads limits it.
     """
     local, adapters = cluster.address is None, config.lora.rank > 0
     variables = {
@@ -58,8 +57,6 @@ def rank_options(config: LearnerConfig, cluster: ClusterConfig, *, beside_engine
         # Threads that spin while they wait take the core from others. Alone they should: where they sleep, two threads
         # need 34 s for a step of a 135 M model that takes them 21 s.
         variables[WAIT_POLICY] = "PASSIVE"
-    if cluster.address is None:
-        variables["GLOO_SOCKET_IFNAME"] = "lo"
     options: dict[str, Any] = {"max_restarts": 0, "runtime_env": {"env_vars": variables}}
     if cluster.accelerator == "gpu":
         return options | {"num_cpus": 1, "num_gpus": cluster.learner_gpus}

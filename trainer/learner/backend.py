@@ -6,6 +6,7 @@ import gc
 import io
 import logging
 import os
+import socket
 from datetime import timedelta
 from typing import Any
 
@@ -13,6 +14,8 @@ import torch
 from torch import nn
 
 from conf.schema.learner import LearnerConfig
+from conf.web.access import is_loopback
+from conf.web.address import address_family
 from trainer.learner.in_place import choose_stage, share_masters, updates_in_place
 from trainer.learner.rounding import round_updates
 from trainer.learner.spec import BUCKET, LearnerSpec, Rendezvous, size_small_bucket
@@ -28,13 +31,30 @@ def join_group(spec: LearnerSpec, rendezvous: Rendezvous) -> None:
     if not torch.distributed.is_initialized():
         torch.distributed.init_process_group(
             backend={"cpu": "gloo", "cuda": "nccl"}[spec.device],
-            init_method=f"tcp://{rendezvous.address}:{rendezvous.port}",
+            store=_open_store(rendezvous),
             rank=rendezvous.rank,
             world_size=rendezvous.world_size,
             timeout=timedelta(seconds=rendezvous.timeout_s),
         )
         # A group's threads abort the process if they still run while the interpreter shuts down.
         atexit.register(leave_group)
+
+
+def _open_store(rendezvous: Rendezvous) -> torch.distributed.Store:
+    """The store in which the ranks meet. torch's own socket listens on all addresses, whichever the ranks use."""
+    is_server, descriptor = rendezvous.rank == 0, None
+    if is_server and is_loopback(rendezvous.address):
+        place = rendezvous.address, rendezvous.port
+        descriptor = socket.create_server(place, family=address_family(rendezvous.address)).detach()
+    store = torch.distributed.TCPStore(
+        host_name=rendezvous.address,
+        port=rendezvous.port,
+        world_size=rendezvous.world_size,
+        is_master=is_server,
+        timeout=timedelta(seconds=rendezvous.timeout_s),
+        master_listen_fd=descriptor,
+    )
+    return torch.distributed.PrefixStore("default_pg", store)
 
 
 def start_engine(

@@ -13,6 +13,7 @@ from collections.abc import Iterator
 from pathlib import Path
 from urllib.request import Request, urlopen
 
+import psutil
 import pytest
 
 from conf.web.cluster_token import auth_headers
@@ -172,6 +173,12 @@ def test_the_head_runs_a_job_and_asks_for_no_other_host(tmp_path, monkeypatch):
     assert "dashboard.py" in {program for program, _ in asked}, "the watcher does not see the dashboard"
     own = {"127.0.0.1", "::1", "localhost", "0.0.0.0", "None", socket.gethostname()}
     assert {(program, host) for program, host in asked if host not in own} == set()
+
+
+def test_the_local_head_listens_on_loopback(head):
+    sockets = [one for process in psutil.Process(head.pid).children(True) for one in process.net_connections("tcp")]
+    addresses = {one.laddr.ip.removeprefix("::ffff:") for one in sockets if one.status == psutil.CONN_LISTEN}
+    assert addresses - {"::1"} == {"127.0.0.1"}
 
 
 def test_a_job_is_stopped_and_the_head_ends_with_all_its_processes(place, head):
