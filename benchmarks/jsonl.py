@@ -100,7 +100,7 @@ class JsonlScorer:
         task, answer = question.task, question.task.answer
         assert answer is not None
         runs = {sql: refuse_constant(task, sql, known[task.databases[0], sql]) for sql in prediction.texts}
-        right = {sql: None if run.lost else answers_task(task, sql, run) for sql, run in runs.items()}
+        right = {sql: None if run.lost or run.is_open else answers_task(task, sql, run) for sql, run in runs.items()}
         poll = self._voting.poll(question, prediction, runs, right)
         sql = prediction.text(poll.chosen)
         verdict = self._verdict(question, sql, right[sql], (), known)

@@ -12,8 +12,9 @@ ErrorKind = Literal["syntax", "not_a_query", "forbidden", "timeout", "too_large"
 """Why a query earned no execution reward. It is always the query's own fault."""
 
 Cause = Literal["data", "policy", "infrastructure"]
-"""Why a completion has no reward. data: no gold query of its task can be used. policy: its text or query ends a process
-each time, while other work succeeds. infrastructure: everything else."""
+"""Why a completion has no reward. data: no gold query of its task can be used, or its result depends on something that
+the data leave open. policy: its text or query ends a process each time, while other work succeeds. infrastructure:
+everything else."""
 
 Value = int | float | str | bytes | Decimal | date | time | timedelta | tuple["Value", ...] | None
 """One cell of a result, hashable. A bool is an int and a datetime a date, as in Python; a tuple is an array. SQLite has
@@ -257,6 +258,9 @@ class Execution:
     own_doing: bool = False
     """For an unscorable query: it ended its process twice, while a harmless query was answered. So the query is the
     cause."""
+    is_open: bool = False
+    """For a query that is unscorable by its own doing: its result depends on something that the data leave open, which
+    `error` names (rewards/sql/open_choices.py)."""
 
     @property
     def lost(self) -> bool:

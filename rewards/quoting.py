@@ -1,5 +1,5 @@
-"""Writes a text as standard SQL. For a query on any engine, use `Dialect.quote_text`. Names are written by
-`identifier` of rewards/sql/schema.py.
+"""Writes a text or a name as standard SQL. For a query on any engine, use `Dialect.quote_text`, and for a name with
+its schema `identifier` of rewards/sql/schema.py.
 """
 
 
@@ -10,3 +10,8 @@ def quote_text(text: str) -> str:
     "'it''s'"
     """
     return "'" + text.replace("'", "''") + "'"
+
+
+def quote_name(name: str) -> str:
+    """A name in double quotes."""
+    return '"' + name.replace('"', '""') + '"'

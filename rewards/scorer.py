@@ -176,7 +176,7 @@ class Scorer:
             else:
                 executed = verdict.executed
                 cause = "policy" if executed.own_doing else "infrastructure"
-                results.append(self._unscored(extraction, executed.error, cause))
+                results.append(self._unscored(extraction, executed.error, "data" if executed.is_open else cause))
         return tuple(results)
 
     def _facts(

@@ -24,6 +24,10 @@ class NoAnswer(QuorumError):
         self.trust = Trust()
 
 
+class OpenAnswer(NoAnswer):
+    """The result depends on something that the data leave open. The message names it, and the setting."""
+
+
 class ReplyWithoutQuery(NoAnswer):
     """The model asks back or declines. `reply` is its act (rewards/acts.py)."""
 

@@ -16,7 +16,7 @@ from rewards.prose import find_query
 from rollout.carriers import Completion
 from rollout.semantic.language import compile_completion, explain_failure
 from selection.amending import amend_ballots
-from selection.answer import AMENDED, FROM_LOOKUP, NoAnswer, ReplyWithoutQuery, VotedAnswer
+from selection.answer import AMENDED, FROM_LOOKUP, NoAnswer, OpenAnswer, ReplyWithoutQuery, VotedAnswer
 from selection.ballots import Ballot, Entry, cast_ballots, count_votes, list_model_ballots
 from selection.candidate import Context
 from selection.carried import Carried
@@ -95,7 +95,10 @@ def choose(
     if oversized is None and winner is None:
         oversized = next(iter(list_oversized(ballots)), None)
     if oversized and (first_rows := run_first_rows(oversized.candidate.sql, "model", inquiry.probe)):
-        return found(answer=_credit(first_rows, oversized, ballots))
+        refusal = inquiry.refuse_open(first_rows.sql)
+        return found(answer=refusal or _credit(first_rows, oversized, ballots))
+    if refusal := _refuse_open(inquiry, winner, ballots):
+        return Choice(answer=refusal, ballots=ballots, replies=replies)
     if winner is None:
         completions = [completion for sampled in prompted for completion in sampled.completions]
         return found(answer=_explain_no_answer(task, completions, ballots, first_carried))
@@ -105,6 +108,32 @@ def choose(
         signals = carried.confidence.signals if carried.confidence else SIGNALS
         answer = replace(answer, signs=list_signs(options[0], options, signals))
     return found(answer=answer, doubt=winner.doubt)
+
+
+def _refuse_open(inquiry: Inquiry, winner: Ballot | None, ballots: Sequence[Ballot]) -> OpenAnswer | None:
+    """The refusal of the winner, or of the queries that may have lost only by the guess with which they were run. Those
+    need as many votes as the winner's result has.
+    """
+    if winner and (refusal := inquiry.refuse_open(winner.candidate.sql, winner.untranslated)):
+        return refusal
+    sources = [*list_model_ballots(ballots), *(ballot for ballot in ballots if ballot.entry.known is not None)]
+    refusals = {
+        ballot.place: refusal
+        for ballot in sources
+        if (refusal := inquiry.refuse_open(ballot.candidate.sql, ballot.untranslated))
+    }
+    if not refusals:
+        return None
+    samples = sum(ballot.entry.known is None and not ballot.entry.distinct for ballot in sources)
+
+    def weigh(group: Sequence[Ballot]) -> float:
+        written = count_votes([ballot.entry for ballot in group if ballot.entry.known is None])
+        return written / max(1, samples) + sum(ballot.entry.probability for ballot in group)
+
+    refused = [ballot for ballot in ballots if ballot.place in refusals]
+    others = [ballot for ballot in ballots if ballot.place not in refusals]
+    agreeing = [ballot for ballot in others if winner and ballot.candidate.digest == winner.candidate.digest]
+    return next(iter(refusals.values())) if weigh(refused) >= weigh(agreeing) else None
 
 
 def _rank_options(

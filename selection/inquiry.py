@@ -4,12 +4,16 @@ from dataclasses import replace
 from functools import cached_property
 
 from conf.schema.learned import read_learned
+from conf.terminal import visible
 from rewards.carriers import Execution, SqlTask
+from rewards.sql.open_choices import ChoiceTest
 from rewards.sql.probe import Probe
+from rewards.sql.repair import write_request
 from rewards.sql.schema import DatabaseSchema
 from rewards.words import spoken
 from rollout.short.learned import describe_difference, lacks_tables
 from rollout.typed import MOST_WHOLE
+from selection.answer import OpenAnswer
 from selection.ballots import Outcomes
 from selection.carried import Carried
 from selection.confidence.doubts import Doubts, find_doubts, find_missed
@@ -33,6 +37,8 @@ class Inquiry:
     ) -> None:
         self.task, self.probe = task, probe
         self.outcomes = Outcomes()
+        self._choice_test = ChoiceTest(replace(probe, question=write_request(task)))
+        self._refusals: dict[str, Execution | None] = {}
         self._carried, self._lookup, self._values = carried, lookup, values
         self._learned = read_learned(carried.prompt.database) if carried.prompt.database else None
         self.evidence = NO_LOOKUP if carried.line_up else (lookup or NO_LOOKUP).without_made
@@ -92,6 +98,13 @@ class Inquiry:
         """One that the query names and the database lacks, and without which the query would still run."""
         earlier = self._learned.tables if self._learned else {}
         return find_lost_column(sql, self.probe.dialect, self._schema, earlier)
+
+    def refuse_open(self, sql: str, untranslated: str | None = None) -> OpenAnswer | None:
+        """The refusal of a query whose result depends on something that the data leave open."""
+        if sql not in self._refusals:
+            self._refusals[sql] = self._choice_test.find_refusal(sql, untranslated)
+        refusal = self._refusals[sql]
+        return OpenAnswer(visible(f"no answer: {refusal.error}")) if refusal else None
 
     def find_doubts(self, sql: str) -> Doubts:
         """What speaks against a query as the answer."""

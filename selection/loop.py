@@ -22,7 +22,7 @@ from rewards.sql.executor import ExecutorPool
 from rewards.sql.probe import Probe
 from rewards.sql.query import Query
 from rewards.sql.repair.translation.unread import describe_unread
-from selection.answer import NoAnswer, ReplyWithoutQuery, VotedAnswer
+from selection.answer import NoAnswer, OpenAnswer, ReplyWithoutQuery, VotedAnswer
 from selection.carried import Carried
 from selection.choice import Choice, choose
 from selection.confidence.doubts import Doubts
@@ -95,10 +95,10 @@ class Answerer:
         those give no answer or its engine cannot search.
         """
         verified = [self.run_verified(task) for task in tasks]
-        others = [task for task, own in zip(tasks, verified, strict=True) if not isinstance(own, VotedAnswer)]
+        others = [task for task, own in zip(tasks, verified, strict=True) if isinstance(own, tuple)]
         waiting = iter(self.gather(others, n))
         for task, own in zip(tasks, verified, strict=True):
-            answer = own if isinstance(own, VotedAnswer) else _add_notes(self.answer(next(waiting)), own)
+            answer = _add_notes(self.answer(next(waiting)), own) if isinstance(own, tuple) else own
             yield self.settle(task, answer)
 
     def answer(self, gathered: Gathered) -> VotedAnswer | NoAnswer:
@@ -114,8 +114,8 @@ class Answerer:
             answer = _add_notes(answer, describe_partial_search(gathered.task, answer, lookup, probe))
         return answer
 
-    def run_verified(self, task: SqlTask) -> VotedAnswer | tuple[str, ...]:
-        """The user's own query with its result, or else the notes on why there is none."""
+    def run_verified(self, task: SqlTask) -> VotedAnswer | OpenAnswer | tuple[str, ...]:
+        """The user's own query with its result or refusal, or else the notes on why there is none."""
         if (verified := self.verdicts.verify(task)) is None:
             return ()
         return run_own_query(verified, self.read(task))
@@ -151,6 +151,8 @@ class Answerer:
         further: list[Sampled] = []
         trained_leads = self.carried.line_up is not None and self.carried.line_up.trained > 1
         for proposer in gathered.reserve:
+            if isinstance(choice.answer, OpenAnswer):  # a further model could only answer another question
+                break
             if is_settled(choice.options, gathered.inquiry, trained_leads=trained_leads):
                 break
             further += proposer.write([gathered.task], gathered.count, search=self._takes_likeliest(proposer))
@@ -158,7 +160,7 @@ class Answerer:
         if further and gathered.inquiry.is_large_database:
             return gathered, choice
         nothing_ran = all(ballot.candidate.failed for ballot in choice.ballots) or isinstance(choice.answer, NoAnswer)
-        is_open = nothing_ran and not isinstance(choice.answer, ReplyWithoutQuery)
+        is_open = nothing_ran and not isinstance(choice.answer, ReplyWithoutQuery | OpenAnswer)
         if is_open and gathered.sampled.distinct and not find_oversized(choice.ballots, gathered.inquiry.probe):
             # Samples cost more than the likeliest replies, but one of them may still run.
             count = LAST_SAMPLES if gathered.reserve else gathered.count
@@ -203,7 +205,7 @@ class Answerer:
     def settle(self, task: SqlTask, answer: VotedAnswer | NoAnswer) -> VotedAnswer | NoAnswer:
         """The answer as the verdicts leave it, and declined if a person should not be shown it."""
         answer = self.obey(task, answer)
-        if answer.trust.declined or answer.trust.accepted or isinstance(answer, ReplyWithoutQuery):
+        if answer.trust.declined or answer.trust.accepted or isinstance(answer, ReplyWithoutQuery | OpenAnswer):
             return answer
         lookup = NO_LOOKUP if self.knows_only_names or self.carried.line_up else self.lookup
         evidence = lookup.without_made if lookup else None

@@ -6,7 +6,7 @@ from typing import Protocol
 
 from conf.terminal import visible
 from rewards.carriers import Execution, SqlTask
-from selection.answer import FROM_LOOKUP, NoAnswer, VotedAnswer
+from selection.answer import FROM_LOOKUP, NoAnswer, OpenAnswer, VotedAnswer
 from selection.confidence.rating import DECLINED, REJECTED, rate_verified
 from selection.first_rows import run_first_rows
 from selection.inquiry import Inquiry
@@ -46,15 +46,18 @@ def recall_objection(verdicts: UserVerdicts, task: SqlTask, sql: str) -> str:
     return ""
 
 
-def run_own_query(verified: Verified, inquiry: Inquiry) -> VotedAnswer | tuple[str, ...]:
-    """The user's query with its result, or else the notes on why there is none. Raises DatabaseUnreadable."""
+def run_own_query(verified: Verified, inquiry: Inquiry) -> VotedAnswer | OpenAnswer | tuple[str, ...]:
+    """The user's query with its result or refusal, or else the notes on why it fails. Raises DatabaseUnreadable."""
     if inquiry.is_other_database:
         return ()
     fails = f"your own query for {verified.known.question!r} fails here"
     if lost := inquiry.find_lost_column(verified.sql):
         return (visible(f"{fails}: no such column: {lost}"),)
     [execution] = inquiry.probe.run([verified.sql])
-    if execution.error_kind == "too_large" and (first_rows := run_first_rows(verified.sql, "lookup", inquiry.probe)):
+    first_rows = run_first_rows(verified.sql, "lookup", inquiry.probe) if execution.error_kind == "too_large" else None
+    if refusal := inquiry.refuse_open(first_rows.sql if first_rows else verified.sql):
+        return refusal
+    if first_rows:
         return replace(first_rows, notes=(visible(f"{FROM_LOOKUP} {verified.known.question!r}"), *inquiry.remarks))
     if execution.status != "ok":
         return (visible(f"{fails}: {execution.error}"),)

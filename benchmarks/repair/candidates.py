@@ -8,6 +8,8 @@ from benchmarks.carriers import Prediction, Question
 from conf.schema.benchmark import BenchmarkExecution
 from rewards.carriers import Execution
 from rewards.sql.executor import ExecutorPool
+from rewards.sql.open_choices import ChoiceTest
+from rewards.sql.probe import Probe
 from rewards.sql.query import Query
 from rewards.sql.repair import write_request
 from rewards.sql.schema import DatabaseUnreadable
@@ -91,6 +93,9 @@ class Mender:
         if execution.lost:
             raise DatabaseUnreadable(f"{query.database}: {execution.error}")
         found = repair_reply(query, self._pool, execution=execution, question=question, learned=self._learned)
+        probe = Probe(query=query, executors=self._pool, question=question)
+        if found.untranslated and ChoiceTest(probe).find_refusal(found.sql, found.untranslated):
+            return Mend(original=query.sql, sql=found.untranslated)  # its translation has a guess in it
         return Mend(original=query.sql, sql=found.sql, changes=found.changes, fails=found.execution.status != "ok")
 
 

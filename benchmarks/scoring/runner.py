@@ -14,6 +14,7 @@ from rewards.carriers import Execution, SqlTask, Value
 from rewards.sql.executor import ExecutorPool
 from rewards.sql.gold import GoldRequest, GoldStore
 from rewards.sql.gold_answer import Gold
+from rewards.sql.open_choices import run_unless_open
 from rewards.sql.query import Query
 from rewards.sql.results import Results
 from rewards.sql.sqlite.sandbox.connections import identifier
@@ -59,7 +60,7 @@ class Runner:
             Query(database=database, sql=sql, budget=self._budget, dialect=dialect, text_errors=self._text_errors)
             for database, sql in fresh
         ]
-        self._pool.each(queries, lambda index, execution: known.put(fresh[index], execution))
+        run_unless_open(self._pool, queries, lambda index, execution: known.put(fresh[index], execution))
         self.executed += len(fresh)
 
     def golds(self, tasks: Sequence[SqlTask]) -> Iterator[list[Gold]]:
@@ -71,12 +72,13 @@ class Runner:
 
 
 def accepted(task: SqlTask, golds: Sequence[Gold], sql: str, known: Known) -> bool | None:
-    """Whether one of the golds accepts the query's results on every instance; None when the infrastructure lost one.
+    """Whether one of the golds accepts the query's results on every instance; None when the infrastructure lost one,
+    or when it depends on something that the data leave open.
 
     This is the rule of training. The official scripts decide differently on a few questions.
     """
     executions = [known[database, sql] for database in task.databases]
-    if any(execution.lost for execution in executions):
+    if any(execution.lost or execution.is_open for execution in executions):
         return None
     return any(
         all(gold.accepts(instance, run, denotation=task.denotation) for instance, run in enumerate(executions))

@@ -15,7 +15,7 @@ import duckdb
 
 from curation.single_table.schema import create_table
 from rewards.quoting import quote_text
-from rewards.sql.duckdb.files import readable
+from rewards.sql.duckdb.files import read_findings, readable
 from rewards.sql.schema import Column, DatabaseUnreadable, Table, fold, identifier
 
 BLOCK_BYTES = 16384
@@ -53,10 +53,14 @@ class DatabaseWriter:
         """Writes the rows of a table's file. Columns that are declared as text keep 1.50 and NA as they are written.
         Raises TableUnusable.
         """
+        texts = [column.name for column in table.columns if column.type == "VARCHAR"]
         try:
-            loaded = readable(source, text=[column.name for column in table.columns if column.type == "VARCHAR"])
+            loaded, choices = readable(source, text=texts), read_findings(source, text=texts).choices
         except DatabaseUnreadable as error:
             raise TableUnusable(str(error)) from error
+        for choice in choices:  # a copy would keep the guess, and forget that it is one
+            if any(assumption.changes_cells for assumption in choice.alternatives):
+                raise TableUnusable(f"the rows depend on {choice.cause}")
         self._connection.execute(f"ATTACH {quote_text(loaded)} AS given (READ_ONLY)")
         try:
             given = f"given.{identifier(source.stem)}"

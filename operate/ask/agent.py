@@ -20,6 +20,7 @@ from rewards.carriers import Answer, Execution, SqlTask
 from rewards.hosted.endpoint import Choice
 from rewards.sql.completion import END_THINK, THINK
 from rewards.sql.executor import ExecutorPool
+from rewards.sql.open_choices import run_unless_open
 from rewards.sql.query import Query
 from rewards.sql.schema import DatabaseUnreadable
 from rollout.carriers import Completion, Trajectory
@@ -67,7 +68,8 @@ def execute_query(pool: ExecutorPool, model: AskedModel, task: SqlTask, sql: str
     """Runs a query read-only, within the model's budget. Raises DatabaseUnreadable: a lost executor is no failure of
     the query.
     """
-    [ran] = pool.run([Query(database=task.databases[0], sql=sql, budget=model.budget(task), dialect=task.dialect)])
+    query = Query(database=task.databases[0], sql=sql, budget=model.budget(task), dialect=task.dialect)
+    [ran] = run_unless_open(pool, [query], lambda _, execution: execution)
     if ran.lost:
         raise DatabaseUnreadable(f"a query could not be run: {ran.error}")
     return ran

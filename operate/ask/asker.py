@@ -24,7 +24,7 @@ from operate.ask.verified import VerifiedQuestions
 from rewards.carriers import SqlTask
 from rewards.sql.executor import ExecutorPool
 from rewards.sql.files import engine_of
-from selection.answer import NoAnswer, ReplyWithoutQuery, VotedAnswer
+from selection.answer import NoAnswer, OpenAnswer, ReplyWithoutQuery, VotedAnswer
 from selection.confidence.trust import SIMILAR
 from selection.lookup import Lookup
 from selection.loop import Answerer
@@ -242,8 +242,10 @@ class Asker:
         return replace(self._answerer, carried=self._model.carried.model_copy(update={"repair": repair}))
 
     def _pass_on(self, task: SqlTask, answer: VotedAnswer | NoAnswer) -> VotedAnswer | NoAnswer:
-        """An unsure answer gets the nearest verified questions, and goes to the fallback. A question back does not."""
-        if answer.trust.certainty != "unsure" or isinstance(answer, ReplyWithoutQuery):
+        """An unsure answer gets the nearest verified questions, and goes to the fallback. A question back and
+        a refusal do not.
+        """
+        if answer.trust.certainty != "unsure" or isinstance(answer, ReplyWithoutQuery | OpenAnswer):
             return answer
         trust = replace(answer.trust, similar=self._verified.find_similar(task, SIMILAR))
         is_settled = trust.accepted or (trust.declined and trust.declined.is_final)

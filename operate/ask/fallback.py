@@ -23,6 +23,7 @@ from rewards.hosted.endpoint import Choice, SpendLimitReached
 from rewards.hosted.spending import cost_usd
 from rewards.prose import find_query
 from rewards.sql.executor import ExecutorPool
+from rewards.sql.open_choices import ChoiceTest
 from rewards.sql.probe import Probe
 from rewards.sql.query import Query
 from rollout.prompt.dialog import OUTCOME
@@ -73,7 +74,7 @@ class Fallback:
             return _add_reason(unsure, f"the fallback wrote no query: {text[:200]!r}")
         query = Query(database=task.databases[0], sql=sql, budget=budget, dialect=task.dialect)
         probe = Probe(query=query, executors=self._executors)
-        [ran] = probe.run([sql])
+        ran = ChoiceTest(probe).find_refusal(sql) or probe.run([sql])[0]
         if ran.status != "ok":
             return _add_reason(unsure, f"the fallback's query failed: {ran.error}")
         basis = f"the small model was unsure, so the fallback {self._config.name} wrote this query"

@@ -18,8 +18,10 @@ from conf.terminal import visible
 from operate.ask.asker import Question
 from operate.ask.many import answer_json, format_table, json_value, write_cell
 from records.files import Json
-from rewards.sql.budgets import widen_for_stream
+from rewards.sql.budgets import UNCOUNTED, widen_for_stream
 from rewards.sql.executor import ExecutorPool
+from rewards.sql.open_choices import ChoiceTest
+from rewards.sql.probe import Probe
 from rewards.sql.query import Query
 from rewards.sql.results import SpooledRows
 from selection.answer import NoAnswer, VotedAnswer
@@ -92,7 +94,10 @@ class AnswerOutput:
         rows = SpooledRows(self._spool)
         streamed = replace(query, budget=widen_for_stream(query.budget, self._timeout), spool=rows)
         with ExecutorPool(1) as executors:
-            [execution] = executors.run([streamed])
+            # The first rows have passed this test, but later ones may not.
+            whole = replace(streamed, budget=streamed.budget.model_copy(update={"rows": UNCOUNTED}))
+            refusal = ChoiceTest(Probe(query=whole, executors=executors)).find_refusal(query.sql)
+            [execution] = [refusal] if refusal else executors.run([streamed])
         if execution.status != "ok":
             rows.clear()
             raise ResultIncomplete(f"not all rows could be read, so none is written: {execution.error}")

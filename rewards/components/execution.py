@@ -22,6 +22,7 @@ from rewards.sql.dialect import dialect_named
 from rewards.sql.equality import TOLERANT, digest, is_trivial
 from rewards.sql.executor import ExecutorPool
 from rewards.sql.gold_answer import Gold
+from rewards.sql.open_choices import run_unless_open
 from rewards.sql.query import Query
 from rewards.sql.results import rows_bytes
 
@@ -51,6 +52,8 @@ class ExecutionVerdict:
     """The result is unknown, and the level means nothing."""
     own_doing: bool = False
     """For an unscorable answer: the query is the cause, not the infrastructure."""
+    is_open: bool = False
+    """For an unscorable answer: its result depends on something that the data leave open."""
     constant: bool = False
     """It was refused, because it writes its result and the question has only a known answer."""
 
@@ -92,7 +95,8 @@ class ExecutionComparer:
         """One verdict for each candidate. All candidates are executed in one batch on the primary instance. Those that
         are right there are then executed on the other instances.
         """
-        primary = self._pool.each(
+        primary = run_unless_open(
+            self._pool,
             [self._query(c, 0) for c in candidates],
             lambda number, execution: _on_primary(candidates[number], execution),
         )
@@ -153,6 +157,7 @@ def _failed(execution: Execution) -> ExecutionVerdict:
         error=error,
         unscorable=execution.status == "unscorable",
         own_doing=execution.own_doing,
+        is_open=execution.is_open,
         constant=execution is CONSTANT,
     )
 

@@ -20,6 +20,7 @@ from rewards.sql.equality import TOLERANT
 from rewards.sql.executor import ExecutorPool
 from rewards.sql.freedom import Place, examined
 from rewards.sql.gold_answer import Gold, ties_bytes
+from rewards.sql.open_choices import run_unless_open
 from rewards.sql.query import ParseFailure, Query
 from rewards.sql.results import BoundedCache, rows_bytes
 from rewards.sql.schema import DatabaseUnreadable
@@ -141,7 +142,7 @@ class GoldStore:
             held += rows_bytes(execution.rows)
             return execution if held <= HELD_BYTES else None
 
-        runs = iter(self._pool.each(queries, take))
+        runs = iter(run_unless_open(self._pool, queries, take))
         executed = {key: tuple(run for _ in paths if (run := next(runs)) is not None) for key, paths in missing.items()}
         return executed if held <= HELD_BYTES else None
 

@@ -8,6 +8,7 @@ from rewards.sql.dialect import Dialect, dialect_named
 from rewards.sql.executor import ExecutorPool
 from rewards.sql.query import Query
 from rewards.sql.schema import DatabaseUnreadable
+from rewards.tables.choices import NO_ASSUMPTION, Assumption
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -16,6 +17,8 @@ class Probe:
     executors: ExecutorPool
     question: str = ""
     """For a repair: the question, its evidence and the earlier turns from the latest on, each on one line."""
+    assumed: Assumption = NO_ASSUMPTION
+    """For a repair: how to read the texts that leave something open."""
 
     @property
     def dialect(self) -> Dialect:

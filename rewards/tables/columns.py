@@ -1,16 +1,17 @@
 """Decides the type of each column, and how its cells are read, from the forms that they have (forms.py).
 
 An ambiguous column follows the user's setting, or else the other columns of its file, or else other files. Without any,
-dates stay text and numbers have a decimal point, each with a note that names the setting; where the file speaks against
-a decimal point, it is refused.
+dates stay text, and numbers get a decimal point and an open choice (choices.py).
 """
 
 from collections.abc import Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from pathlib import Path
 
+from rewards.tables.causes import describe_mark
+from rewards.tables.choices import Assumption, OpenChoice
+from rewards.tables.dates import USUAL_CENTURY, shift_century
 from rewards.tables.forms import SLOT, WIDTH, Family, Form, Meaning
-from rewards.tables.limits import FileUnreadable
 from rewards.tables.profile import ColumnProfile
 from rewards.tables.settings import TableSettings, advise
 
@@ -62,6 +63,7 @@ class Reading:
     forms: tuple[tuple[Form, Meaning], ...] | None = None
     """The forms on which the decision rests, with their meanings. None: it is text whatever else the column holds."""
     note: str = ""
+    choice: OpenChoice | None = None
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -82,9 +84,11 @@ class Conventions:
         pairs = ((self.dates, shown.dates), (self.decimal, shown.decimal))
         return bool(self.missing & shown.missing) or any(len(other) == 1 and other <= own for own, other in pairs)
 
-
-class NeedsDecimal(FileUnreadable):
-    """A file's numbers may be fractions or thousands."""
+    def complete(self, settings: TableSettings) -> TableSettings:
+        """Returns the settings with the order of dates and the decimal mark that are shown, where they name none."""
+        shown = {"dates": self.dates, "decimal": self.decimal}
+        decided = {name: min(choices) for name, choices in shown.items() if len(choices) == 1}
+        return settings.model_copy(update=decided | settings.model_dump(include=set(shown), exclude_none=True))
 
 
 _AS_WRITTEN = Meaning(type="VARCHAR", sql=SLOT)
@@ -113,9 +117,14 @@ def list_open(profiles: Sequence[Profile], family: Family) -> frozenset[str]:
 
 
 def decide_columns(
-    path: Path, profiles: Sequence[Profile], settings: TableSettings, separator: str, beside: Conventions
+    path: Path,
+    profiles: Sequence[Profile],
+    settings: TableSettings,
+    separator: str,
+    beside: Conventions,
+    assumed: Assumption,
 ) -> list[Reading]:
-    """A reading for each column. `beside` is what other files show. Raises NeedsDecimal."""
+    """A reading for each column. `beside` is what other files show."""
     texts = {name.lower() for name in settings.text}
     own = find_conventions(profiles, settings, separator)
     marks, orders = set(own.decimal or beside.decimal), set(own.dates or beside.dates)
@@ -129,9 +138,11 @@ def decide_columns(
         elif one.family() is None or not one.conventions():
             readings.append(Reading(note=_explain_text(one)))
         elif one.family() == "number":
-            readings.append(_decide_number(path, one, settings.decimal, marks, separator))
+            reading = _decide_number(path, one, settings.decimal, marks, separator if len(profiles) > 1 else "")
+            readings.append(_typed(one, assumed.decimal) if reading.choice and assumed.decimal else reading)
         elif one.family() == "date":
-            readings.append(_decide_date(path, one, settings.dates, orders, like))
+            reading = _decide_date(path, one, settings.dates, orders, like)
+            readings.append(_set_century(reading, settings.century or assumed.century or USUAL_CENTURY))
         else:
             readings.append(_typed(one, ""))
     return readings
@@ -148,6 +159,16 @@ def _is_plain(column: Profile) -> bool:
 def _typed(column: Profile, convention: str, note: str = "") -> Reading:
     forms = tuple((form, form.meanings[convention]) for form in column.forms())
     return Reading(type=max((meaning.type for _, meaning in forms), key=WIDTH.index), forms=forms, note=note)
+
+
+def _set_century(reading: Reading, century: int) -> Reading:
+    if reading.type == "VARCHAR" or reading.forms is None:
+        return reading
+    forms = (
+        (form, replace(meaning, sql=shift_century(meaning.sql, century)) if form.has_short_year else meaning)
+        for form, meaning in reading.forms
+    )
+    return replace(reading, forms=tuple(forms))
 
 
 def _undecided(column: Profile, why: str) -> Reading:
@@ -185,15 +206,12 @@ def _decide_number(path: Path, column: Profile, given: str | None, others: set[s
         (mark,) = others
         note = f"has {example!r} in column {column.name!r}, read with a decimal {mark} like its other numbers"
         return _typed(column, mark, f"{note}: to decide it, {choice}")
-    # A program that writes 3 writes 1.5, not 1.500. And semicolons separate cells where commas are decimal marks.
-    if "comma or thousands" in names:
-        doubtful = separator != ","
-    else:
-        doubtful = "whole" in names and (separator == ";" or "point or thousands, round" in names)
-    if doubtful or others:
-        raise NeedsDecimal(f"{path}: {example!r} in column {column.name!r} may be a fraction or thousands: {choice}")
-    note = f"has {example!r} in column {column.name!r}, read with a decimal point: to decide it, {choice}"
-    return _typed(column, "point", note)
+    # Where commas separate the cells, they are no decimal marks.
+    if separator == "," and not others and not any(name.startswith("point or") for name in names):
+        return _typed(column, "point", f"has {example!r} in column {column.name!r}, read as thousands")
+    cause = describe_mark(path, column.name, example)
+    open_mark = OpenChoice(cause=cause, column=column.name, alternatives=(Assumption(decimal="comma"),))
+    return replace(_typed(column, "point"), choice=open_mark)
 
 
 def _decide_date(path: Path, column: Profile, given: str | None, others: set[str], like: str) -> Reading:

@@ -11,9 +11,9 @@ from itertools import groupby
 import duckdb
 
 from rewards.quoting import quote_text
+from rewards.tables.choices import OpenChoice
 from rewards.tables.columns import Profile, Reading, Seen
 from rewards.tables.forms import DRESSED, FORMS, MISSING, NO_FORM, QUICK, SLOT, STORED
-from rewards.tables.limits import FileUnreadable
 
 SAMPLE_ROWS = 2048
 _TEXT, _MISSING, _DRESSED = -1, -2, -3
@@ -44,6 +44,7 @@ class Converted:
     counts: dict[str, int]
     """Rows that were left out (blank, repeated: the header again), and cells that were changed (missing, padded)."""
     profiles: Sequence[Profile]
+    choices: Sequence[OpenChoice]
 
 
 def convert_table(
@@ -52,13 +53,11 @@ def convert_table(
     source: Source,
     decide: Callable[[Sequence[Profile]], list[Reading]],
 ) -> Converted:
-    """Creates `table`, a quoted name. Raises duckdb.Error where the scan fails, and what `decide` raises."""
+    """Creates `table`, a quoted name. Raises duckdb.Error where the scan fails."""
     profiles = [Profile(name=name) for name in source.names]
     _examine(connection, source, dict(enumerate(profiles)), SAMPLE_ROWS)
     try:
         return _create(connection, table, source, profiles, decide(profiles))
-    except FileUnreadable:
-        pass  # a later row may settle what the first ones leave open
     except duckdb.InvalidInputException as error:
         if _OTHER_FORM not in str(error):
             raise
@@ -140,7 +139,8 @@ def _create(
     )
     (counts,) = connection.execute("SELECT " + ", ".join(f"nextval('{name}') - 1" for name in _COUNTERS)).fetchall()
     notes = {name: reading.note for name, reading in zip(source.names, readings, strict=True)}
-    return Converted(notes=notes, counts=dict(zip(_COUNTERS, counts, strict=True)), profiles=profiles)
+    choices = [reading.choice for reading in readings if reading.choice]
+    return Converted(notes=notes, counts=dict(zip(_COUNTERS, counts, strict=True)), profiles=profiles, choices=choices)
 
 
 def _convert(cell: str, reading: Reading, verbatim: bool, workbook: bool) -> str:

@@ -1,6 +1,7 @@
 """The currencies and the words for sizes that all readers of amounts know: of files, of columns and of answers."""
 
 import re
+from collections.abc import Sequence
 
 PERCENT = "%"
 POWERS = {
@@ -47,6 +48,8 @@ CURRENCIES = {word: sign for sign, words in (_WITH_POINT | _WITH_COMMA).items() 
 CURRENCY = "|".join(("[a-z]{0,3}[$£¥\u20a0-\u20bf฿￥]", *map(re.escape, sorted(CURRENCIES, key=len, reverse=True))))
 SIZE = "|".join(POWERS)
 """Both are patterns for Python and DuckDB, to be matched in any letter case."""
+_NO_CODES = ("yen", "rmb", "lei")
+_SHOWN = 6
 
 
 def name_currency(unit: str) -> str:
@@ -56,6 +59,30 @@ def name_currency(unit: str) -> str:
     ('€', '€')
     """
     return CURRENCIES.get(unit.lower(), unit.lower())
+
+
+def group_currencies(units: Sequence[str]) -> dict[str, list[str]]:
+    """Returns the spellings of each currency. Codes that share a sign are different currencies.
+
+    >>> group_currencies(["$", "USD", "€"]), list(group_currencies(["USD", "CAD"]))
+    ({'$': ['$', 'USD'], '€': ['€']}, ['USD', 'CAD'])
+    """
+    codes = {unit.lower() for unit in units if re.fullmatch("[A-Za-z]{3}", unit) and unit.lower() not in _NO_CODES}
+    signs = [name_currency(code) for code in codes]
+    groups: dict[str, list[str]] = {}
+    for unit in units:
+        sign = name_currency(unit)
+        groups.setdefault(unit.upper() if signs.count(sign) > 1 else sign.upper(), []).append(unit)
+    return groups
+
+
+def describe_currencies(column: str, names: Sequence[str]) -> str:
+    """The cause of an open choice (choices.py)."""
+    shown = ", ".join(names[:_SHOWN]) + (", ..." if len(names) > _SHOWN else "")
+    return (
+        f"exchange rates, since column {column!r} has several currencies ({shown}): ask about one currency, or for a "
+        "result for each"
+    )
 
 
 def has_decimal_comma(unit: str) -> bool:

@@ -4,7 +4,7 @@ import re
 from collections import Counter
 from collections.abc import Sequence
 from contextlib import suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 from functools import lru_cache
 from typing import Literal
@@ -48,6 +48,10 @@ EXCEL_EPOCH = 25569
 """The number of 1970-01-01 in a spreadsheet."""
 _EXCEL_DAYS = (20_000, 60_000)
 _EPOCH = datetime(1970, 1, 1)
+USUAL_CENTURY, EARLY_CENTURY = 1969, 1930
+"""The earliest year that two digits mean, for strptime and for spreadsheets."""
+OPEN_YEARS = range(EARLY_CENTURY + 100, USUAL_CENTURY + 100)
+"""As strptime reads the years on which the two disagree."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -71,8 +75,17 @@ class DateForm:
     """For Unix time."""
     order: str = ""
     """dmy, mdy or ymd, for dates whose form alone does not show it."""
-    is_ambiguous: bool = False
-    """Another order fits all cells too, so `order` is a guess."""
+    rivals: tuple["DateForm", ...] = ()
+    """The forms of other orders that fit all cells too."""
+    century: int = USUAL_CENTURY
+    """The earliest year that two digits mean."""
+    open_year: int | None = None
+    """A year of two digits whose century nothing decides."""
+
+    @property
+    def is_ambiguous(self) -> bool:
+        """Whether `order` is a guess."""
+        return bool(self.rivals)
 
     @property
     def is_standard(self) -> bool:
@@ -97,7 +110,7 @@ class DateForm:
                 return _EPOCH + timedelta(days=float(text) - EXCEL_EPOCH)
             if self.is_standard:
                 return datetime.fromisoformat(text).replace(tzinfo=None)
-        return next(filter(None, (_parse(text, one) for one in self.formats)), None)
+        return next(filter(None, (_parse(text, one, self.century) for one in self.formats)), None)
 
 
 def find_number_form(numbers: Sequence[float]) -> DateForm | None:
@@ -123,19 +136,19 @@ def find_excel_form(numbers: Sequence[float]) -> DateForm | None:
     return None
 
 
-def find_text_form(texts: Sequence[str], order: str | None = None) -> DateForm | None:
-    """Returns the form that reads nearly all texts. `order` decides where several orders of day and month fit."""
+def find_text_form(texts: Sequence[str], order: str | None = None, century: int | None = None) -> DateForm | None:
+    """Returns the form that reads nearly all texts. `order` and `century` are the settings `dates` and `century`."""
     others = [text for text in texts if not _STRICT_ISO.fullmatch(text)]
     layouts = set(filter(None, map(_find_layout, others)))
     has_few_others = len(others) <= (1 - LEAST_READ) * len(texts)
-    if layouts and not (has_few_others and layouts == {"%Y-%m-%d"}) and (form := _find_formats(texts, order)):
+    if layouts and not (has_few_others and layouts == {"%Y-%m-%d"}) and (form := _find_formats(texts, order, century)):
         return form
     if texts and len(list(filter(ISO_DATE.fullmatch, texts))) >= LEAST_READ * len(texts):
         return DateForm(storage="iso", has_time=any(":" in text for text in texts))
     return None
 
 
-def _find_formats(texts: Sequence[str], order: str | None) -> DateForm | None:
+def _find_formats(texts: Sequence[str], order: str | None, century: int | None) -> DateForm | None:
     layouts = {text: layout for text in texts if (layout := _find_layout(text))}
     if any("%B" in layout for layout in layouts.values()):  # May is a whole name too
         layouts = {text: own.replace("%b", "%B") if "may" in text.lower() else own for text, own in layouts.items()}
@@ -149,14 +162,33 @@ def _find_formats(texts: Sequence[str], order: str | None) -> DateForm | None:
         return None
     fitting = {own: list(read.values()) for own, read in readings.items() if len(read) == most}
     likely = [order] if order in fitting else _rank_orders(fitting)
-    formats = sorted({_fill(layout, likely[0]) for layout in common}, key=lambda one: (-len(one), one))
-    return DateForm(
-        storage="formatted",
-        formats=tuple(formats),
-        has_time=any("%M" in one for one in formats),
-        is_padded=not any(map(_SINGLE_DIGIT.search, layouts)),
-        order=likely[0],
-        is_ambiguous=any(fitting[own] != fitting[likely[0]] for own in likely),
+
+    def build_form(own: str) -> DateForm:
+        formats = sorted({_fill(layout, own) for layout in common}, key=lambda one: (-len(one), one))
+        short_years = {moment.year for text, moment in readings[own].items() if "%y" in _fill(layouts[text], own)}
+        open_years = short_years.intersection(OPEN_YEARS) if century is None else ()
+        return DateForm(
+            storage="formatted",
+            formats=tuple(formats),
+            has_time=any("%M" in one for one in formats),
+            is_padded=not any(map(_SINGLE_DIGIT.search, layouts)),
+            order=own,
+            century=century or USUAL_CENTURY,
+            open_year=min(open_years) % 100 if open_years else None,
+        )
+
+    rivals = tuple(build_form(own) for own in likely if fitting[own] != fitting[likely[0]])
+    return replace(build_form(likely[0]), rivals=rivals)
+
+
+def shift_century(moment: str, century: int) -> str:
+    """Returns the SQL for a date whose year of two digits an engine has read by its own rule. Not for SQLite."""
+    if century == USUAL_CENTURY:
+        return moment
+    year = f"EXTRACT(YEAR FROM {moment})"
+    return (
+        f"CASE WHEN {year} < {century} THEN {moment} + INTERVAL '100' YEAR "
+        f"WHEN {year} >= {century + 100} THEN {moment} - INTERVAL '100' YEAR ELSE {moment} END"
     )
 
 
@@ -218,11 +250,15 @@ def _rank_orders(readings: dict[str, list[datetime]]) -> list[str]:
     """
     years = {order: len({moment.year for moment in moments}) for order, moments in readings.items()}
     likely = [order for order in readings if years[order] <= min(years.values()) + 10]
-    return sorted(likely, key=lambda order: any(moment.day != 1 for moment in readings[order]))
+    monthly = [order for order in likely if all(moment.day == 1 for moment in readings[order])]
+    if len(monthly) == 1 and years[monthly[0]] > 1:  # no table has only the first days of January, year after year
+        return monthly
+    return sorted(likely, key=lambda order: order not in monthly)
 
 
-def _parse(text: str, strptime: str) -> datetime | None:
+def _parse(text: str, strptime: str, century: int = USUAL_CENTURY) -> datetime | None:
     try:
-        return datetime.strptime(text, strptime)
+        moment = datetime.strptime(text, strptime)
+        return moment.replace(year=century + (moment.year - century) % 100) if "%y" in strptime else moment
     except ValueError:
         return None

@@ -36,6 +36,7 @@ _SIDE = r"[0-9]{1,4}(?:\.[0-9]{1,2})?"
 _PAIR = re.compile(rf"(?:\D*[ (])?(?P<first>{_SIDE}) ?[-–—−/] ?(?P<second>{_SIDE})(?:[-–][0-9])?(?:[ )]\D*)?")
 _OPEN_SPAN = re.compile(r"(?P<first>[12][0-9]{3})(?: ?[-–—]\D*)?")
 _WHOLE = re.compile(r"[-−+]?[0-9]+(?:[. '’][0-9]{3})*")
+_POINTED = re.compile(r"[-−+]?[1-9][0-9]{0,2}\.[0-9]{3}")
 _YEAR_MONTH = re.compile(r"(?P<year>[12][0-9]{3})[-/](?P<month>0[1-9]|1[0-2])")
 _LONG_CODE = re.compile(r"^0[0-9]|(?:[0-9]\D*){5}")
 
@@ -53,7 +54,10 @@ class Derivation:
     """One for each derived column."""
     reader: Callable[[str], Parts]
     choices: tuple[str, ...] = ()
-    """The settings that would decide what the cells leave open."""
+    """The settings without which dates give only their year."""
+    has_open_mark: bool = False
+    open_year: int | None = None
+    """As that of DateForm."""
 
     def read(self, cell: str | None) -> list[Derived]:
         """Returns a value for each suffix."""
@@ -120,7 +124,8 @@ def _find_dates(texts: Sequence[str], settings: TableSettings) -> Derivation | N
     if not _fits_most(lambda text: any(dates[text]) or (form and form.read(text)), texts):
         return None
     choices = ("dates: dmy", "dates: mdy") if form and form.is_ambiguous else ()
-    return Derivation(suffixes=("date", "year", "month", "day"), reader=partial(_read_date, form), choices=choices)
+    suffixes, open_year = ("date", "year", "month", "day"), form.open_year if form else None
+    return Derivation(suffixes=suffixes, reader=partial(_read_date, form), choices=choices, open_year=open_year)
 
 
 def _read_date(form: DateForm | None, text: str) -> Parts:
@@ -212,11 +217,12 @@ def _find_numbers(texts: Sequence[str], settings: TableSettings) -> Derivation |
 
     amounts = [quantity.amount for quantity in quantities]
     mark = _find_mark(amounts, settings)
-    marks = {_find_mark(amounts, TableSettings(decimal=decimal)) for decimal in ("point", "comma")}
-    is_open = len(marks) > 1 and any(re.search("[.,][0-9]", amount) for amount in amounts)
-    choices = ("decimal: point", "decimal: comma") if is_open and not settings.decimal else ()
+    # Without a unit, a profile takes 1.250 for a fraction or a code, and names no rival.
+    notation = profile_cells("", amounts, settings).notation
+    has_points = all(map(_WHOLE.fullmatch, amounts)) and any(map(_POINTED.fullmatch, amounts))
+    is_open = settings.decimal is None and (has_points or (notation is not None and notation.rival is not None))
     read = plan_reading(texts, find, _drop_remark, partial(_read_amount, mark))
-    return Derivation(suffixes=("number",), reader=lambda text: _to_parts(read(text)), choices=choices)
+    return Derivation(suffixes=("number",), reader=lambda text: _to_parts(read(text)), has_open_mark=is_open)
 
 
 def _find_mark(amounts: Sequence[str], settings: TableSettings) -> str:

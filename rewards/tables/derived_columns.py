@@ -1,13 +1,17 @@
 """Adds the derived columns (derived.py) to a table of DuckDB. Its own columns and the order of its rows stay."""
 
 import json
+from collections.abc import Iterator
 from dataclasses import dataclass
 from datetime import date
 from pathlib import Path
 
 import duckdb
 
-from rewards.quoting import quote_text
+from rewards.quoting import quote_name, quote_text
+from rewards.tables.causes import describe_century, describe_mark
+from rewards.tables.choices import Assumption, OpenChoice
+from rewards.tables.dates import EARLY_CENTURY
 from rewards.tables.derived import Derivation, find_derivation, name_derived
 from rewards.tables.limits import check_width
 from rewards.tables.settings import TableSettings, advise
@@ -29,20 +33,27 @@ class _Findings:
 
 
 def add_derived_columns(
-    connection: duckdb.DuckDBPyConnection, path: Path, table: str, scratch: Path, settings: TableSettings
-) -> list[str]:
-    """`table` is a quoted name. Returns the notes for the user. Raises FileUnreadable, duckdb.Error and OSError."""
+    connection: duckdb.DuckDBPyConnection,
+    path: Path,
+    table: str,
+    scratch: Path,
+    settings: TableSettings,
+    assumed: Assumption,
+) -> tuple[list[str], list[OpenChoice]]:
+    """`table` is a quoted name. Returns the notes for the user, and what the new columns leave open. Raises
+    FileUnreadable, duckdb.Error and OSError.
+    """
     loaded = connection.sql(f"FROM {table}")
     kept = {name.lower() for name in settings.text}
     names, notes, file = list(loaded.columns), [], scratch / "derived.jsonl"
+    choices: list[OpenChoice] = []
     for name, kind in zip(loaded.columns, loaded.types, strict=True):
         if kind.id != "varchar" or name.lower() in kept:
             continue
-        texts = (
-            f"SELECT cell, count(*) FROM (SELECT {_quote(name)} AS cell FROM {table}) WHERE cell <> '' GROUP BY cell"
-        )
+        cells = f"SELECT {quote_name(name)} AS cell FROM {table}"
+        texts = f"SELECT cell, count(*) FROM ({cells}) WHERE cell <> '' GROUP BY cell"
         sample = connection.execute(f"{texts} ORDER BY md5(cell) LIMIT {SAMPLED_TEXTS}").fetchall()
-        derivation = find_derivation(name, [text for text, _ in sample], settings)
+        derivation = _find_assumed(name, [text for text, _ in sample], settings, assumed)
         if derivation is None:
             continue
         added = [name_derived(name, suffix, names) for suffix in derivation.suffixes]
@@ -51,7 +62,26 @@ def add_derived_columns(
         findings = _write_values(connection.execute(f"{texts} ORDER BY cell"), derivation, file)
         _fill_columns(connection, table, name, dict(zip(added, findings.types, strict=True)), file)
         notes.append(_describe(path, name, added, derivation, findings))
-    return notes or ["has no column of texts from which numbers or dates can be derived"]
+        choices += _list_choices(path, name, derivation, findings.example)
+    return notes or ["has no column of texts from which numbers or dates can be derived"], choices
+
+
+def _find_assumed(name: str, texts: list[str], settings: TableSettings, assumed: Assumption) -> Derivation | None:
+    derivation = find_derivation(name, texts, settings)
+    if derivation and derivation.has_open_mark and assumed.decimal:
+        return find_derivation(name, texts, settings.model_copy(update={"decimal": assumed.decimal}))
+    if derivation and derivation.open_year is not None and assumed.century:
+        return find_derivation(name, texts, settings.model_copy(update={"century": assumed.century}))
+    return derivation
+
+
+def _list_choices(path: Path, source: str, derivation: Derivation, example: str) -> Iterator[OpenChoice]:
+    if derivation.has_open_mark:
+        cause = describe_mark(path, source, example)
+        yield OpenChoice(cause=cause, column=source, alternatives=(Assumption(decimal="comma"),))
+    if derivation.open_year is not None:
+        cause = describe_century(path, source, derivation.open_year)
+        yield OpenChoice(cause=cause, column=source, alternatives=(Assumption(century=EARLY_CENTURY),))
 
 
 def _write_values(texts: duckdb.DuckDBPyConnection, derivation: Derivation, file: Path) -> _Findings:
@@ -78,12 +108,12 @@ def _fill_columns(
 ) -> None:
     assignments = []
     for place, (name, kind) in enumerate(types.items(), start=1):
-        connection.execute(f"ALTER TABLE {table} ADD COLUMN {_quote(name)} {kind}")
-        assignments.append(f"{_quote(name)} = derived.parts[{place}]::{kind}")
+        connection.execute(f"ALTER TABLE {table} ADD COLUMN {quote_name(name)} {kind}")
+        assignments.append(f"{quote_name(name)} = derived.parts[{place}]::{kind}")
     values = f"read_ndjson({quote_text(str(file))}, columns = {{cell: 'VARCHAR', parts: 'VARCHAR[]'}})"
     connection.execute(
         f"UPDATE {table} AS loaded SET {', '.join(assignments)} "
-        f"FROM {values} AS derived WHERE loaded.{_quote(source)} = derived.cell"
+        f"FROM {values} AS derived WHERE loaded.{quote_name(source)} = derived.cell"
     )
 
 
@@ -95,7 +125,3 @@ def _describe(path: Path, source: str, added: list[str], derivation: Derivation,
     if derivation.choices:
         note += f"; its cells can be read in two ways: to decide it, {advise(path, *derivation.choices)}"
     return note
-
-
-def _quote(name: str) -> str:
-    return '"' + name.replace('"', '""') + '"'

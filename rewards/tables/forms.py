@@ -1,8 +1,8 @@
 """The forms in which cells are written, each with its meanings, as DuckDB's SQL over a text that `{0}` stands for.
 
 A cell has the first form that fits it. A form with several meanings is ambiguous: 1.500 is one and a half or fifteen
-hundred. Plain values get the types that DuckDB's `read_csv` gives them, and a number with a leading zero or plus sign
-is a code, so text.
+hundred. Plain values get the types that DuckDB's `read_csv` gives them, except that a time loses its zone. A number
+with a leading zero or plus sign is a code, so text.
 """
 
 import re
@@ -28,10 +28,11 @@ MISSING = (
     *("#n/a", "#div/0!", "#value!", "#ref!", "#num!", "#name?", "#null!"),
 )
 """What stands for NULL among numbers, dates, times and truth values, in lower case. Among texts NA is Namibia."""
-WIDTH = ("BOOLEAN", "TIME", "DATE", "TIMESTAMP", "TIMESTAMPTZ", "BIGINT", "HUGEINT", "BIGNUM", "DOUBLE")
+WIDTH = ("BOOLEAN", "TIME", "DATE", "TIMESTAMP", "BIGINT", "HUGEINT", "BIGNUM", "DOUBLE")
 """Of two types of one family, the later holds the values of both."""
 MARKS = ("point", "comma")
 ORDERS = ("dmy", "mdy", "ymd")
+ZONE = r"(?:Z|[-+]\d\d(?::?\d\d)?)"
 _GAPS = " '’\u00a0\u202f"
 """What separates thousands beside points and commas."""
 
@@ -52,6 +53,10 @@ class Form:
     """By decimal mark, or by order of a date; '' in families that have no such convention."""
     condition: str = "true"
     """What must hold beside the pattern."""
+
+    @property
+    def has_short_year(self) -> bool:
+        return self.name.startswith("short year")
 
     def is_plain(self) -> bool:
         """Whether it means the same under every convention."""
@@ -129,7 +134,9 @@ def _dates() -> Iterator[Form]:
     day, clock = r"\d{4}[-/]\d\d?[-/]\d\d?", r"\d\d?:\d\d(?::\d\d(?:\.\d+)?)?"
     yield _plain("date", "date", day, "DATE", ORDERS)
     yield _plain("timestamp", "date", f"{day}[ T]{clock}(?: UTC)?", "TIMESTAMP", ORDERS)
-    yield _plain("zoned", "date", rf"{day}[ T]{clock}(?:Z|[-+]\d\d(?::?\d\d)?)", "TIMESTAMPTZ", ORDERS)
+    # The cell's own time of day. As a moment in UTC, an evening in America would fall on the next day.
+    local = f"regexp_replace({SLOT}, {quote_text(f'{ZONE}$')}, '')"
+    yield _plain("zoned", "date", f"{day}[ T]{clock}{ZONE}", "TIMESTAMP", ORDERS, local)
     yield _plain("dotted", "date", r"\d{4}\.\d\d\.\d\d", "DATE", ORDERS, f"replace({SLOT}, '.', '-')")
     yield _plain("time", "time", clock, "TIME", ("",))
     start = r"(?:\d\d?[-/]\d\d?[-/]|\d\d?\.\d\d?\.)"

@@ -16,10 +16,13 @@ from pathlib import Path
 import duckdb
 from duckdb.sqltypes import DuckDBPyType
 
-from rewards.quoting import quote_text
+from rewards.quoting import quote_name, quote_text
+from rewards.tables.causes import describe_century
 from rewards.tables.cells import Cells, open_cells
+from rewards.tables.choices import NO_ASSUMPTION, Assumption, OpenChoice
 from rewards.tables.columns import Conventions, Profile, decide_columns, describe_text, find_conventions, list_open
 from rewards.tables.convert import Converted, Source, convert_table
+from rewards.tables.dates import EARLY_CENTURY, OPEN_YEARS
 from rewards.tables.derived_columns import add_derived_columns
 from rewards.tables.forms import ORDERS, TOTAL
 from rewards.tables.header import HEAD_ROWS, Row, count_filled, is_data, name_columns
@@ -57,6 +60,8 @@ class Loaded:
     """What the file and its settings show."""
     open: Conventions
     """What other files could decide."""
+    choices: Sequence[OpenChoice]
+    """What nothing has decided."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -64,6 +69,7 @@ class _Read:
     notes: Sequence[str] = ()
     shown: Conventions = _NOTHING
     open: Conventions = _NOTHING
+    choices: Sequence[OpenChoice] = ()
 
 
 def load_table(
@@ -75,31 +81,34 @@ def load_table(
     text: Sequence[str] = (),
     unconverted: Sequence[str] = (),
     beside: Conventions = _NOTHING,
+    assumed: Assumption = NO_ASSUMPTION,
 ) -> Loaded:
     """Creates `table`, a quoted name, with the rows of a file. Raises FileUnreadable, duckdb.Error and OSError.
 
     `scratch`: an empty folder. `text`: columns that the caller knows to be texts. `unconverted`: the same, but the
-    file's marker for NULL holds in them. `beside`: what other files show.
+    file's marker for NULL holds in them. `beside`: what other files show. `assumed`: how to read what stays open.
     """
     read = _Read()
     if path.suffix.lower() == ".parquet":
         _load_parquet(connection, path, table, scratch)
     else:
         with _unpacked(path, scratch) as plain:
-            read = _load_cells(connection, plain, table, scratch, read_settings(path), text, unconverted, beside)
-    orders = read.shown.dates or beside.dates
-    derived, is_open = _derive(connection, path, table, scratch, min(orders) if len(orders) == 1 else None)
+            settings = read_settings(path)
+            read = _load_cells(connection, plain, table, scratch, settings, text, unconverted, beside, assumed)
+    known = Conventions(dates=read.shown.dates or beside.dates, decimal=read.shown.decimal or beside.decimal)
+    derived = _derive(connection, path, table, scratch, known, assumed)
     made = connection.sql(f"FROM {table}")
     types = {name: str(kind) for name, kind in zip(made.columns, made.types, strict=True)}
     columns, rows = [f"{name} {kind}" for name, kind in types.items()], len(made)
     shown = ", ".join(columns[:_SHOWN_COLUMNS]) + (", ..." if len(columns) > _SHOWN_COLUMNS else "")
     return Loaded(
         summary=f"has {_count(rows, 'row')} and {_count(len(columns), 'column')}: {shown}",
-        notes=[*read.notes, *derived],
+        notes=[*read.notes, *derived.notes],
         rows=rows,
         types=types,
         shown=read.shown,
-        open=replace(read.open, dates=frozenset(ORDERS)) if is_open else read.open,
+        open=replace(read.open, dates=read.open.dates | derived.open.dates),
+        choices=[*read.choices, *derived.choices],
     )
 
 
@@ -117,20 +126,23 @@ def _unpacked(path: Path, scratch: Path) -> Iterator[Path]:
 
 
 def _derive(
-    connection: duckdb.DuckDBPyConnection, path: Path, table: str, scratch: Path, order: str | None
-) -> tuple[list[str], bool]:
-    """Adds derived columns if the table's settings ask for them. `order` is that of other dates. Returns the notes, and
-    whether an order of day and month is still wanted.
-    """
+    connection: duckdb.DuckDBPyConnection,
+    path: Path,
+    table: str,
+    scratch: Path,
+    known: Conventions,
+    assumed: Assumption,
+) -> _Read:
+    """Adds derived columns if the table's settings ask for them. `known` is what its other columns and files show."""
     try:
         settings = read_settings(path)
     except FileUnreadable as error:  # only a Parquet file gets here, and it needs no other setting
-        return [f"is loaded without its settings: {error}"], False
+        return _Read(notes=[f"is loaded without its settings: {error}"])
     if not settings.derive:
-        return [], False
-    if settings.dates is None:
-        settings = settings.model_copy(update={"dates": order})
-    return add_derived_columns(connection, path, table, scratch, settings), settings.dates is None
+        return _Read()
+    settings = known.complete(settings)
+    notes, choices = add_derived_columns(connection, path, table, scratch, settings, assumed)
+    return _Read(notes=notes, choices=choices, open=Conventions(dates=frozenset(() if settings.dates else ORDERS)))
 
 
 def _count(number: int, noun: str) -> str:
@@ -161,6 +173,7 @@ def _load_cells(
     text: Sequence[str],
     unconverted: Sequence[str],
     beside: Conventions,
+    assumed: Assumption,
 ) -> _Read:
     cells = open_table(path, settings)
     names = name_columns(cells.header)
@@ -174,7 +187,7 @@ def _load_cells(
     verbatim = [quoted or name.lower() in written for name in names]
     source = Source(scan="", header=cells.header, names=names, verbatim=verbatim, workbook=cells.layout is None)
     separator = cells.layout.separator if cells.layout else ""
-    decide = partial(decide_columns, path, settings=settings, separator=separator, beside=beside)
+    decide = partial(decide_columns, path, settings=settings, separator=separator, beside=beside, assumed=assumed)
 
     def convert(scan: str) -> Converted:
         named = replace_markers(scan, names, settings.missing or (), kept)
@@ -203,7 +216,23 @@ def _load_cells(
     notes += describe_markers(path, markers)
     notes += _describe_texts(connection, path, table, settings, converted.notes)
     notes += _find_totals(connection, path, table)
-    return _sum_up(notes, converted.profiles, settings, separator, markers)
+    centuries = _find_open_centuries(connection, path, table, converted.profiles) if settings.century is None else []
+    read = _sum_up(notes, converted.profiles, settings, separator, markers)
+    return replace(read, choices=[*converted.choices, *centuries])
+
+
+def _find_open_centuries(
+    connection: duckdb.DuckDBPyConnection, path: Path, table: str, profiles: Sequence[Profile]
+) -> Iterator[OpenChoice]:
+    made = connection.sql(f"FROM {table}")
+    dates = {name for name, kind in zip(made.columns, made.types, strict=True) if kind.id in ("date", "timestamp")}
+    for column in profiles:
+        if column.name in dates and any(form.has_short_year for form in column.forms()):
+            years = f"SELECT year({quote_name(column.name)}) AS year FROM {table}"
+            earliest = f"SELECT min(year) FROM ({years}) WHERE year BETWEEN {OPEN_YEARS[0]} AND {OPEN_YEARS[-1]}"
+            if year := connection.execute(earliest).fetchall()[0][0]:
+                cause = describe_century(path, column.name, year % 100)
+                yield OpenChoice(cause=cause, column=column.name, alternatives=(Assumption(century=EARLY_CENTURY),))
 
 
 def _sum_up(

@@ -12,7 +12,8 @@ from tempfile import TemporaryDirectory
 
 import duckdb
 
-from rewards.tables.columns import Conventions, NeedsDecimal
+from rewards.tables.choices import Assumption, OpenChoice
+from rewards.tables.columns import Conventions
 from rewards.tables.file_names import FileName, choose_free, read_names
 from rewards.tables.layout import find_common_folder
 from rewards.tables.limits import FileEmpty, FileUnreadable
@@ -28,7 +29,7 @@ _TOLD_PARTS = 3
 class LoadedSet:
     """What loading a folder has shown.
 
-    >>> LoadedSet(lines=["(sales.csv) has 1 row and 1 column: day DATE"], dates="dmy").dates
+    >>> LoadedSet(lines=["(sales.csv) has 1 row and 1 column: day DATE"], dates="dmy", choices=[]).dates
     'dmy'
     """
 
@@ -36,16 +37,22 @@ class LoadedSet:
     """For the user. Each continues a sentence that begins with the folder's name."""
     dates: str | None
     """The order of day and month, if the files show one and agree."""
+    choices: Sequence[OpenChoice]
 
 
-def load_set(connect: Connect, folder: Path, paths: Sequence[str], name: str, scratch: Path) -> LoadedSet:
+def load_set(
+    connect: Connect, folder: Path, paths: Sequence[str], name: str, scratch: Path, assumed: Assumption
+) -> LoadedSet:
     """`paths` start at `folder`, which the user calls `name`. Raises FileUnreadable, duckdb.Error and OSError."""
-    return _SetLoader(connect, folder, read_names(paths, name), scratch).load()
+    return _SetLoader(connect, folder, read_names(paths, name), scratch, assumed).load()
 
 
 class _SetLoader:
-    def __init__(self, connect: Connect, folder: Path, files: Sequence[FileName], scratch: Path) -> None:
+    def __init__(
+        self, connect: Connect, folder: Path, files: Sequence[FileName], scratch: Path, assumed: Assumption
+    ) -> None:
         self._connect, self._folder, self._files, self._scratch = connect, folder, files, scratch
+        self._assumed = assumed
         self._loaded: dict[FileName, Loaded] = {}
         self._beside: dict[FileName, Conventions] = {}
 
@@ -67,18 +74,17 @@ class _SetLoader:
         if told := [file.path for file in empty if not file.is_shard]:
             lines.append(f"has empty files, which were left out: {', '.join(told)}")
         orders = self._gather(files).dates
-        return LoadedSet(lines=lines, dates=min(orders) if len(orders) == 1 else None)
+        choices = [choice for file in files for choice in self._loaded[file].choices]
+        return LoadedSet(lines=lines, dates=min(orders) if len(orders) == 1 else None, choices=choices)
 
     def _load_each(self) -> list[FileName]:
         """Returns the empty files."""
-        empty, undecided = [], []
+        empty = []
         for file in self._files:
             try:
                 self._load_own(file)
             except FileEmpty:
                 empty.append(file)
-            except NeedsDecimal:
-                undecided.append(file)
         families: dict[tuple[str, ...], list[FileName]] = {}
         for file in self._files:
             families.setdefault(file.pattern, []).append(file)
@@ -87,7 +93,7 @@ class _SetLoader:
             near = self._gather(family)
             beside = Conventions(dates=near.dates or everywhere.dates, decimal=near.decimal, missing=near.missing)
             for file in family:
-                if file in undecided or (file in self._loaded and self._loaded[file].open.is_decided_by(beside)):
+                if file in self._loaded and self._loaded[file].open.is_decided_by(beside):
                     self._beside[file] = beside
                     self._load_own(file)
         return empty
@@ -137,7 +143,9 @@ class _SetLoader:
         beside = self._beside.get(file, Conventions())
         try:
             with TemporaryDirectory(dir=self._scratch) as own:
-                return load_table(connection, path, table, Path(own), unconverted=text, beside=beside)
+                return load_table(
+                    connection, path, table, Path(own), unconverted=text, beside=beside, assumed=self._assumed
+                )
         except duckdb.InvalidInputException as error:
             reason = str(error).partition("\n")[0]
             raise FileUnreadable(f"{path} cannot be loaded as a table: {reason}") from error

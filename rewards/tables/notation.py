@@ -41,6 +41,10 @@ class Notation:
     has_trailing_minus: bool = False
     has_remarks: bool = False
     """Among the numbers stand texts such as 'see note 4', whose digits must not count."""
+    rival: "Notation | None" = None
+    """The same with a decimal comma, if nothing decides against it."""
+    rates: tuple[tuple[str, float], ...] = ()
+    """For testing whether a result depends on exchange rates: a factor for each of `units`."""
 
     @property
     def characters(self) -> str:
@@ -69,8 +73,11 @@ def read_notation(texts: Sequence[str], decimal: str | None = None) -> Notation 
     fitting = [name for name, pattern in _DIGITS.items() if all(map(pattern.fullmatch, digits))]
     if not fitting:
         return None
+    rival = None
     if len(fitting) > 1:
         fitting = [decimal or _choose_mark("".join(digits), units)]
+        if decimal is None and fitting == ["point"] and _is_mark_open(amounts, units):
+            rival = read_notation(texts, "comma")
     mark = "." if fitting == ["point"] else ","
     signs = set("".join(texts)) & set(f"{_GAPS}.,−") - {mark}
     if mark == "," and not units and "," not in "".join(digits):  # such as 1.250.000, or an IP address
@@ -82,6 +89,7 @@ def read_notation(texts: Sequence[str], decimal: str | None = None) -> Notation 
         example=min(texts, key=lambda text: (-len(text), text)),
         sizes=_sort_by_length(sizes),
         has_trailing_minus=any(amount["minus"] for amount in amounts),
+        rival=rival,
     )
 
 
@@ -107,6 +115,18 @@ def read_size(word: str) -> int:
 
 def _sort_by_length(words: set[str]) -> tuple[str, ...]:
     return tuple(sorted(words, key=lambda word: (-len(word), word)))
+
+
+def _is_mark_open(amounts: Sequence[re.Match[str]], units: set[str]) -> bool:
+    """Whether the units contradict each other: $1.250 would be a price with three decimals, and 1,250 € is written as
+    in countries with a decimal comma.
+    """
+    if PERCENT in units:
+        return False
+    return any(
+        "." in amount["digits"] or ("," in amount["digits"] and has_decimal_comma(amount["after"] or ""))
+        for amount in amounts
+    )
 
 
 def _choose_mark(digits: str, units: set[str]) -> str:

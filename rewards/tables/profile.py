@@ -12,6 +12,8 @@ from decimal import Decimal
 from math import isfinite
 from typing import Literal
 
+from rewards.tables.choices import Assumption
+from rewards.tables.currencies import group_currencies
 from rewards.tables.dates import ISO_DATE, DateForm, find_excel_form, find_number_form, find_text_form
 from rewards.tables.forms import MISSING
 from rewards.tables.notation import AMOUNT, Notation, read_notation
@@ -91,6 +93,21 @@ class ColumnProfile:
         """Whether no value is repeated in the sample."""
         return self.distinct == self.filled
 
+    def assume(self, assumed: Assumption) -> "ColumnProfile":
+        """Returns the profile that reads in this way what the cells leave open."""
+        form, notation = self.date_form, self.notation
+        if form:
+            form = next((rival for rival in form.rivals if rival.order == assumed.dates), form)
+        if form and form.open_year is not None and assumed.century:
+            form = replace(form, century=assumed.century)
+        if notation and notation.rival and assumed.decimal == "comma":
+            notation = notation.rival
+        if notation and assumed.currency and len(currencies := group_currencies(notation.units)) > 1:
+            own = currencies.get(assumed.currency, [])
+            rates = tuple((unit, 1.0 if unit in own else assumed.rate) for unit in notation.units)
+            notation = replace(notation, rates=rates)
+        return replace(self, date_form=form, notation=notation)
+
 
 def profile_cells(
     name: str,
@@ -154,7 +171,7 @@ def _judge_texts(profile: ColumnProfile, name: str, values: Sequence[object], se
     if not texts or 2 * len(texts) < len(written):
         return profile
     words = [text for text in written if not _DIGIT.search(text)]
-    if not all(map(str.isdigit, texts)) and (form := find_text_form(texts, settings.dates)):
+    if not all(map(str.isdigit, texts)) and (form := find_text_form(texts, settings.dates, settings.century)):
         read = ISO_DATE.fullmatch if form.is_standard else form.read
         dates = dict.fromkeys(filter(read, texts))
         unread = [text for text in written if text not in dates]
@@ -166,7 +183,8 @@ def _judge_texts(profile: ColumnProfile, name: str, values: Sequence[object], se
     notation = read_notation(amounts, settings.decimal) if len(amounts) > len(remarks) else None
     # SQL tells a remark from a number by its characters.
     if notation and all(remark.strip(notation.characters) for remark in remarks):
-        notation = replace(notation, has_remarks=bool(remarks))
+        rival = notation.rival and replace(notation.rival, has_remarks=bool(remarks))
+        notation = replace(notation, has_remarks=bool(remarks), rival=rival)
         profile = replace(profile, notation=notation, unread=tuple((remarks + words)[:MOST_UNREAD]))
         if not notation.is_plain:
             return replace(profile, kind="amount")

@@ -27,6 +27,8 @@ class TableSettings(BaseModel):
     """The decimal mark of numbers such as 1.500."""
     dates: Literal["dmy", "mdy", "ymd"] | None = None
     """The order of dates such as 03/05/24."""
+    century: int | None = Field(default=None, ge=1900, le=2000)
+    """The earliest year that two digits may mean."""
     text: tuple[str, ...] = ()
     """Columns that are kept as they are written."""
     missing: tuple[str, ...] | None = None

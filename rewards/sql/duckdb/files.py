@@ -13,11 +13,13 @@ import re
 import tempfile
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
+from dataclasses import asdict, dataclass, replace
 from functools import cache, lru_cache, partial
 from hashlib import blake2b
 from pathlib import Path
 
 import duckdb
+from pydantic import TypeAdapter
 
 from conf.events import FILE_NOTES
 from conf.output import move_into_place
@@ -26,14 +28,17 @@ from rewards.sql.duckdb.settings import closed
 from rewards.sql.files import Stamp, digest, is_single_table, is_table_set, make_own_folder, survey_tables
 from rewards.sql.schema import DatabaseUnreadable, identifier
 from rewards.sql.table_sets import locate_tables
+from rewards.tables.choices import NO_ASSUMPTION, Assumption, OpenChoice
 from rewards.tables.folders import ARCHIVE_SUFFIXES, TABLE_SUFFIXES
 from rewards.tables.layout import describe_unread, find_common_folder, strip_endings
 from rewards.tables.limits import FileUnreadable, check_size, settings_file
+from rewards.tables.settings import TableSettings
 
 READ_MIB = 512
 """Memory of a connection that reads a schema, and of one that loads a table, MiB."""
-READER_VERSION = 8
+READER_VERSION = 9
 """Raise it when rewards/tables reads a file in another way, so that tables are loaded again."""
+TOLD_CHOICES = 10
 KEY_MARK = "/0.9.0"
 """Ends the content key of tables. Stored runs hold such keys, so it is a constant of their format."""
 _SET_ENDING = re.compile(f"(?i)(?<=.)({'|'.join(map(re.escape, (*ARCHIVE_SUFFIXES, *TABLE_SUFFIXES)))})$")
@@ -49,6 +54,22 @@ _refused: dict[tuple[str, State, tuple[str, ...]], str] = {}
 """Why tables were refused. Each question about one would otherwise read it again."""
 
 logger = logging.getLogger(FILE_NOTES)
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class Findings:
+    """What loading has shown. It is kept beside the DuckDB file."""
+
+    lines: Sequence[str]
+    """For the user. Each continues a sentence that begins with the database's name."""
+    dates: str | None = None
+    """The order of day and month on which the columns and files agree."""
+    decimal: str | None = None
+    """The decimal mark on which the columns of a single file agree."""
+    choices: Sequence[OpenChoice] = ()
+
+
+_FINDINGS = TypeAdapter(Findings)
 
 
 def located(database: str | Path) -> tuple[str, State]:
@@ -85,14 +106,14 @@ def content_key(database: str | Path) -> str:
     return f"duckdb-{digest(path, stamp)}" + ("" if log is None else f"-wal-{digest(f'{path}.wal', log)}")
 
 
-def readable(database: str | Path, *, text: Sequence[str] = ()) -> str:
-    """The DuckDB file to open for a database. `text`: columns of a table's file that are known to hold texts. Raises
-    DatabaseUnreadable.
+def readable(database: str | Path, *, text: Sequence[str] = (), assumed: Assumption = NO_ASSUMPTION) -> str:
+    """The DuckDB file to open for a database. `text`: columns of a table's file that are known to hold texts.
+    `assumed`: how to read what the files leave open. Raises DatabaseUnreadable.
     """
     if is_table_set(database):
-        return _load_set(os.path.abspath(database))
+        return _load_set(os.path.abspath(database), assumed)
     path, state = _locate_file(database)
-    return _loaded(path, state, tuple(text)) if is_single_table(path) else path
+    return _loaded(path, state, tuple(text), assumed) if is_single_table(path) else path
 
 
 @contextmanager
@@ -105,7 +126,7 @@ def opened(database: str | Path) -> Iterator[duckdb.DuckDBPyConnection]:
         raise DatabaseUnreadable(f"{database} cannot be read as a DuckDB database: {_first_line(error)}") from error
 
 
-def _loaded(path: str, state: FileState, text: tuple[str, ...]) -> str:
+def _loaded(path: str, state: FileState, text: tuple[str, ...], assumed: Assumption) -> str:
     """The DuckDB file with the rows of a table's file. The table has the file's name without its ending."""
     known = path, state, text
     if known in _refused:
@@ -115,8 +136,8 @@ def _loaded(path: str, state: FileState, text: tuple[str, ...]) -> str:
     # Messages name the user's file, not the link by which `ask` calls it df.
     file = real if os.path.islink(path) and real.suffix.lower() == suffix else Path(path)
     try:
-        load = partial(load_file, file, name, text=text)
-        return _load_once(file, (_table_key(path, state), file.name, text), name, load)
+        load = partial(load_file, file, name, text=text, assumed=assumed)
+        return _load_once(file, (_table_key(path, state), file.name, text), name, load, assumed)
     except FileUnreadable as error:
         _refused[known] = str(error)
         raise DatabaseUnreadable(str(error)) from error
@@ -124,7 +145,7 @@ def _loaded(path: str, state: FileState, text: tuple[str, ...]) -> str:
         raise DatabaseUnreadable(f"{file} cannot be loaded as a table: {_first_line(error)}") from error
 
 
-def _load_set(path: str) -> str:
+def _load_set(path: str, assumed: Assumption) -> str:
     """The DuckDB file with all tables of a folder or archive."""
     tables = _locate_tables(path)
     known = path, tables, ()
@@ -134,8 +155,8 @@ def _load_set(path: str) -> str:
     folder = Path(tables[0][1].removesuffix(paths[0]))
     name = _SET_ENDING.sub("", os.path.basename(path))  # a table of several files may be named after it
     try:
-        load = partial(_load_all, folder, paths, name)
-        loaded = _load_once(Path(path), (_set_key(tables), name, paths[0]), "table_set", load)
+        load = partial(_load_all, folder, paths, name, assumed)
+        loaded = _load_once(Path(path), (_set_key(tables), name, paths[0]), "table_set", load, assumed)
         _tell_unread(path)
     except FileUnreadable as error:
         # Messages name the user's archive, not the folder into which it was unpacked.
@@ -147,15 +168,22 @@ def _load_set(path: str) -> str:
     return loaded
 
 
-def find_date_order(table_set: str) -> str | None:
-    """The order of day and month on which the files of a folder or archive agree. Raises DatabaseUnreadable."""
-    order: str | None = json.loads(Path(readable(table_set)).with_suffix(".json").read_bytes())["dates"]
-    return order
+def read_findings(database: str | Path, *, text: Sequence[str] = ()) -> Findings:
+    """For a table's file, a folder or an archive. `text` is that of `readable`. Raises DatabaseUnreadable."""
+    return _read_findings(Path(readable(database, text=text)).with_suffix(".json"))
 
 
-def _load_once(source: Path, content: tuple[object, ...], name: str, load: Callable[[Path], None]) -> str:
+@lru_cache(maxsize=512)
+def _read_findings(file: Path) -> Findings:
+    """The file's folder is named after the content."""
+    return _FINDINGS.validate_python(json.loads(file.read_bytes()))
+
+
+def _load_once(
+    source: Path, content: tuple[object, ...], name: str, load: Callable[[Path], None], assumed: Assumption
+) -> str:
     """The DuckDB file `name` for this content. If there is none, `load` fills a folder as `load_file` does."""
-    key = repr((*content, duckdb.__version__, READER_VERSION))
+    key = repr((*content, assumed, duckdb.__version__, READER_VERSION))
     target = make_own_folder("tables") / blake2b(key.encode(), digest_size=16).hexdigest() / f"{name}.duckdb"
     told = target.with_suffix(".json")
     if not (target.is_file() and told.is_file()):
@@ -164,28 +192,41 @@ def _load_once(source: Path, content: tuple[object, ...], name: str, load: Calla
             load(Path(scratch))
             move_into_place(Path(scratch) / "told", told)
             move_into_place(Path(scratch) / "loaded", target)
-    _tell(source, told)
+    if assumed == NO_ASSUMPTION:
+        _tell(source, told)
     return str(target)
 
 
-def _load_all(folder: Path, paths: Sequence[str], name: str, scratch: Path) -> None:
+def _load_all(folder: Path, paths: Sequence[str], name: str, assumed: Assumption, scratch: Path) -> None:
     from rewards.tables.load_set import load_set  # most processes only open databases
 
-    loaded = load_set(partial(_connect, scratch / "loaded"), folder, paths, name, scratch)
-    _write_told(scratch, loaded.lines, loaded.dates)
+    loaded = load_set(partial(_connect, scratch / "loaded"), folder, paths, name, scratch, assumed)
+    _write_findings(scratch, Findings(lines=loaded.lines, dates=loaded.dates, choices=loaded.choices))
 
 
-def load_file(file: Path, name: str, scratch: Path, text: Sequence[str] = ()) -> None:
-    """Writes the database `loaded` with the table `name` into an empty folder, and `told`, the lines for the user."""
+def load_file(
+    file: Path, name: str, scratch: Path, text: Sequence[str] = (), assumed: Assumption = NO_ASSUMPTION
+) -> None:
+    """Writes the database `loaded` with the table `name` into an empty folder, and its findings as `told`."""
     from rewards.tables.load import load_table  # most processes only open databases
 
     with _connect(scratch / "loaded") as connection:
-        loaded = load_table(connection, file, identifier(name), scratch, text=text)
-    _write_told(scratch, [loaded.summary, *loaded.notes])
+        loaded = load_table(connection, file, identifier(name), scratch, text=text, assumed=assumed)
+    shown = loaded.shown.complete(TableSettings())
+    lines = [loaded.summary, *loaded.notes]
+    _write_findings(scratch, Findings(lines=lines, dates=shown.dates, decimal=shown.decimal, choices=loaded.choices))
 
 
-def _write_told(scratch: Path, lines: Sequence[str], dates: str | None = None) -> None:
-    (scratch / "told").write_text(json.dumps({"lines": lines, "dates": dates}), encoding="utf-8")
+def _write_findings(scratch: Path, findings: Findings) -> None:
+    """Adds the currencies, which only whole tables show, and tells the user of the open choices."""
+    from rewards.tables.currency_columns import find_currency_choices
+
+    with _connect(scratch / "loaded") as connection:
+        choices = [*findings.choices, *find_currency_choices(connection)]
+    causes = list(dict.fromkeys(choice.cause for choice in choices))[:TOLD_CHOICES]
+    lines = [*findings.lines, *(f"gives no answer that depends on {cause}" for cause in causes)]
+    written = json.dumps(asdict(replace(findings, lines=lines, choices=choices)))
+    (scratch / "told").write_text(written, encoding="utf-8")
 
 
 def _connect(database: Path) -> duckdb.DuckDBPyConnection:
@@ -197,7 +238,7 @@ def _connect(database: Path) -> duckdb.DuckDBPyConnection:
 @cache
 def _tell(file: Path, told: Path) -> None:
     """Logs how a table was read, once in a process, also if an earlier command has loaded it."""
-    for line in json.loads(told.read_text(encoding="utf-8"))["lines"]:
+    for line in _read_findings(told).lines:
         logger.warning("%s %s", file, line)
 
 

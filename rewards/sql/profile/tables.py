@@ -6,7 +6,7 @@ from dataclasses import replace
 from functools import cached_property, lru_cache
 from pathlib import Path
 
-from rewards.sql.files import is_table_set, located, on_server
+from rewards.sql.files import is_single_table, is_table_set, located, on_server
 from rewards.sql.probe import Probe
 from rewards.sql.profile.products import COMPARED_ROWS, Numbers, find_factors
 from rewards.sql.profile.sample import Sample, draw_sample, read_distinct, read_filled, read_shapes
@@ -26,7 +26,7 @@ LEAST_FILLED = 10
 
 def profile_column(table: Table, column: Column, probe: Probe) -> ColumnProfile:
     """Returns what a column of the probe's database holds. Thread-safe. Raises DatabaseUnreadable."""
-    return _open_profiler(table, probe).profile(column, probe)
+    return _open_profiler(table, probe).profile(column, probe).assume(probe.assumed)
 
 
 def profile_table(table: Table, probe: Probe) -> dict[str, ColumnProfile]:
@@ -39,7 +39,7 @@ class _Profiler:
     """The profiles of one table in one state."""
 
     def __init__(self, table: Table, settings: TableSettings, order: str | None = None) -> None:
-        """`order` is that of the dates in the other files of its folder."""
+        """`order` is that of the dates which the reader of its file or folder has converted."""
         self._table, self._settings, self._order = table, settings, order
         self._sample: Sample | None = None
         self._profiles: dict[str, ColumnProfile] = {}
@@ -131,10 +131,27 @@ def _open_profiler(table: Table, probe: Probe) -> _Profiler:
 @lru_cache(maxsize=KEPT_TABLES)
 def _keep_profiler(database: str, table: Table, state: object) -> _Profiler:
     """`state` is part of the cache's key."""
-    file = find_table_file(database, table.name)
-    settings = read_settings(file) if file else TableSettings()
-    if not is_table_set(database):
-        return _Profiler(table, settings)
-    from rewards.sql.duckdb.files import find_date_order  # it imports DuckDB
+    if on_server(database):
+        return _Profiler(table, TableSettings())
+    if not (is_table_set(database) or is_single_table(database)):
+        return _Profiler(table, read_settings(Path(database)))
+    from rewards.sql.duckdb.files import read_findings  # it imports DuckDB
 
-    return _Profiler(table, settings, find_date_order(database))
+    file, findings = find_settings_owner(database, table), read_findings(database)
+    settings = read_settings(file) if file else TableSettings()
+    settings = settings.model_copy(update={"decimal": settings.decimal or findings.decimal})
+    return _Profiler(table, settings, findings.dates)
+
+
+def find_settings_owner(database: str, table: Table) -> Path | None:
+    """The file beside which a table's settings are: for a united table that of its first part, and on a server none.
+    Raises DatabaseUnreadable.
+    """
+    if on_server(database):
+        return None
+    if not is_table_set(database):
+        return Path(database)
+    from rewards.sql.duckdb.schema import read_schema  # it imports DuckDB
+
+    parts = [part.name for part in read_schema(database).parts if part.part_of == table.name]
+    return find_table_file(database, parts[0] if parts else table.name)

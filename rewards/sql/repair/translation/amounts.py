@@ -96,8 +96,6 @@ def _convert(span: Span, column: str, content: Content, editor: Editor) -> str:
     else:
         number = editor.engine.write_number(column, notation)
         change = f"read the texts of {column}, such as {notation.example!r}, as numbers"
-        if len(notation.units) > 1:
-            change += f", although they have different units ({', '.join(notation.units)})"
     editor.replace(span, number, change)
     return change
 

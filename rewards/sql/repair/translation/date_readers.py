@@ -11,7 +11,7 @@ from sqlglot import exp
 
 from rewards.quoting import quote_text
 from rewards.sql.repair.text import function_name
-from rewards.tables.dates import EXCEL_EPOCH, MONTHS, DateForm
+from rewards.tables.dates import EXCEL_EPOCH, MONTHS, USUAL_CENTURY, DateForm, shift_century
 from rewards.tables.profile import ColumnProfile
 
 _PART = re.compile("%.|[^%]+")
@@ -65,7 +65,7 @@ def write_date(column: str, profile: ColumnProfile, engine: str, *, with_time: b
         if engine == "postgres":  # it fails at a day that does not exist
             for text in profile.unread:
                 cell = f"nullif({cell}, {quote_text(text)})"
-        moment = _READERS[engine](cell, form.formats)
+        moment = _read_formats(cell, form, _READERS[engine])
     if with_time:
         return moment
     return f"date({moment})" if engine == "sqlite" else f"CAST({moment} AS DATE)"
@@ -103,6 +103,15 @@ def _read_unix(cell: str, form: DateForm, engine: str, *, is_text: bool) -> str:
     if form.storage == "excel":
         cell = f"round(({cell} - {EXCEL_EPOCH}) * 86400.0)"
     return _FROM_UNIX[engine].format(cell if form.ticks_per_s == 1 else f"{cell} / {form.ticks_per_s}")
+
+
+def _read_formats(cell: str, form: DateForm, read: Callable[[str, Sequence[str]], str]) -> str:
+    short = [one for one in form.formats if "%y" in one]
+    if not short or form.century == USUAL_CENTURY:
+        return read(cell, form.formats)
+    shifted = shift_century(read(cell, short), form.century)
+    others = [one for one in form.formats if one not in short]
+    return f"coalesce({shifted}, {read(cell, others)})" if others else shifted
 
 
 def _read_duckdb(cell: str, formats: Sequence[str]) -> str:
@@ -154,7 +163,8 @@ def _read_sqlite(cell: str, form: DateForm, *, with_time: bool) -> str:
     for one in sorted(form.formats, key=lambda one: (-len(one), "%y" in one)):
         parts = _PART.findall(one)
         pattern = "".join(_write_glob(part, widths) for part in parts)
-        branches.setdefault(f"{cell} GLOB {quote_text(pattern)}", _assemble(cell, parts, widths, with_time=with_time))
+        iso = _assemble(cell, parts, widths, form.century, with_time=with_time)
+        branches.setdefault(f"{cell} GLOB {quote_text(pattern)}", iso)
     return next(iter(branches.values())) if len(set(branches.values())) == 1 else _choose(branches)
 
 
@@ -165,7 +175,7 @@ def _write_glob(part: str, widths: dict[str, int]) -> str:
     return character * widths[part] if part in widths else f"{character}*"
 
 
-def _assemble(cell: str, parts: Sequence[str], widths: dict[str, int], *, with_time: bool) -> str:
+def _assemble(cell: str, parts: Sequence[str], widths: dict[str, int], century: int, *, with_time: bool) -> str:
     """Joins the fields to an ISO text. printf would be several times slower, because the sandbox checks each call."""
     if "%m%d" in "".join(parts):
         widths = widths | {"%m": 2, "%d": 2}
@@ -179,7 +189,7 @@ def _assemble(cell: str, parts: Sequence[str], widths: dict[str, int], *, with_t
     for letter in fields.keys() & set("mdH"):
         if f"%{letter}" not in widths:
             fields[letter] = _pad(fields[letter])
-    year = fields.get("Y") or f"(1969 + ({fields['y']} + 31) % 100)"
+    year = fields.get("Y") or f"({century} + ({fields['y']} + {2000 - century}) % 100)"
     month = fields.get("m") or _pad(f"(instr('{_MONTH_NAMES}', lower({fields.get('b') or fields['B']})) + 2) / 3")
     day = " || '-' || ".join((year, month, fields.get("d", "'01'")))
     if not with_time or "M" not in fields:

@@ -68,6 +68,9 @@ class Engine:
             bare = reduce(_remove, (unit for unit in notation.units if len(unit) > 1), cell)  # DKK has a K too
             sizes = (f"WHEN {bare} LIKE {quote_text(f'%{word}%')} THEN {read_size(word)}" for word in notation.sizes)
             factors.append(f"CASE {' '.join(sizes)} ELSE 1 END")
+        if notation.rates:
+            rates = (f"WHEN {_remove(cell, unit)} <> {cell} THEN {rate:f}" for unit, rate in notation.rates)
+            factors.append(f"CASE {' '.join(rates)} ELSE 1 END")
         number = factors[0] if len(factors) == 1 else f"({' * '.join(factors)})"
         if notation.has_remarks:
             return f"CASE WHEN {self.has_only(cell, notation.characters)} THEN {number} END"

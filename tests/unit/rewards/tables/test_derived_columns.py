@@ -145,7 +145,6 @@ def test_a_file_gets_columns_behind_its_own_and_its_user_is_told(dogs):
         ("500 g", 9, "June 2002", None, None, 2002, 6),
     ]
     assert "cells such as '500 g' give NULL (1)" in notes
-    assert "`decimal: point` or `decimal: comma`" in notes
 
 
 @pytest.mark.parametrize("settings", ["", "derive: true\ntext: [cell, born]"])

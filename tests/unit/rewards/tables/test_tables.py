@@ -105,7 +105,7 @@ def test_a_table_written_in_any_supported_form_reads_back_equal(tmp_path: Path, 
 PLAIN = [
     *(["true", "False"], ["yes", "no"], ["y", "n"], ["0", "1"], ["007", "1"], ["+5", "3"], ["1e5", "2"], [".5", "5."]),
     *(["9223372036854775808", "1"], ["12:30", "1:05:07"], ["2024-1-5", "2024-03-05"], ["2024-02-30", "2024-02-01"]),
-    *(["2024-03-05T10:00", "2024-03-05 10:00:00.123"], ["2024-03-05T10:00:00Z", "2024-03-05 10:00:00+02:00"], ["", ""]),
+    *(["2024-03-05T10:00", "2024-03-05 10:00:00.123"], ["", ""]),
     *(["1.234", "2.500"], ["1.0", "-2"], ["1_000", "2"], ["5 Mar 2024", ""], ["12%", "3%"], ["NA", "DE"], ["NA", "NA"]),
     *(
         ["555 123 456", "555 987 654"],
@@ -212,8 +212,6 @@ def test_what_is_decided_is_said(tmp_path: Path, text: str | bytes, settings: st
 @pytest.mark.parametrize(
     ("text", "settings", "message"),
     [
-        ("k;v\na;2.750\nb;8\n", "", "'2.750' in column 'v' .* `decimal: point` or `decimal: comma` in t.csv.yaml"),
-        ("k;v\na;2,750\n", "", "may be a fraction or thousands"),
         ("k,v\n1,Москва\n".encode("cp1251"), "encoding: utf-8", "line 2: not UTF-8"),
         ("k,v\n1,Köln\n".encode("utf-8-sig") + b"2,K\xf6ln\n", "", "line 3: not UTF-8"),
         ("\n \n", "", "it is empty"),

@@ -1,0 +1,35 @@
+"""What the texts of a column leave open for repair, which reads them as dates or amounts."""
+
+from collections.abc import Iterator
+from functools import partial
+
+from rewards.sql.probe import Probe
+from rewards.sql.profile.sample import TEXT_TYPE
+from rewards.sql.profile.tables import find_settings_owner, profile_column
+from rewards.sql.schema import Column, Table
+from rewards.tables.causes import describe_century, describe_mark, describe_order
+from rewards.tables.choices import RATES, Assumption, OpenChoice
+from rewards.tables.currencies import describe_currencies, group_currencies
+from rewards.tables.dates import EARLY_CENTURY
+
+
+def list_text_choices(table: Table, column: Column, probe: Probe) -> Iterator[OpenChoice]:
+    """Raises DatabaseUnreadable."""
+    if probe.dialect.name != "sqlite" and not TEXT_TYPE.match(column.type):
+        return
+    profile = profile_column(table, column, probe)
+    form, notation, example = profile.date_form, profile.notation, str(profile.example)
+    choice = partial(OpenChoice, column=column.name)
+    locate = partial(find_settings_owner, probe.query.database, table)
+    if form and form.is_ambiguous:
+        cause = describe_order(locate(), column.name, example, [form.order, *(rival.order for rival in form.rivals)])
+        yield choice(cause=cause, alternatives=tuple(Assumption(dates=rival.order) for rival in form.rivals))
+    if form and form.open_year is not None:
+        cause = describe_century(locate(), column.name, form.open_year)
+        yield choice(cause=cause, alternatives=(Assumption(century=EARLY_CENTURY),))
+    if notation and notation.rival:
+        cause = describe_mark(locate(), column.name, notation.example)
+        yield choice(cause=cause, alternatives=(Assumption(decimal="comma"),))
+    if notation and len(currencies := group_currencies(notation.units)) > 1:
+        groups = tuple(tuple(Assumption(currency=name, rate=rate) for rate in RATES) for name in currencies)
+        yield choice(cause=describe_currencies(column.name, list(currencies)), groups=groups)

@@ -1,0 +1,62 @@
+"""No way to an answer gives a result that depends on what the data leave open."""
+
+from types import SimpleNamespace
+
+import pytest
+
+from conf.schema.reward import BudgetConfig
+from operate.ask.samplers import as_completion
+from operate.ask.verified import VerifiedQuestions
+from rewards.carriers import SqlTask
+from rewards.sql.executor import ExecutorPool
+from selection.answer import OpenAnswer
+from selection.carried import Carried
+from selection.lookup import KnownQuestion, Lookup
+from selection.loop import Answerer
+from tests.support.answering.choosing import choose
+
+APRIL = "SELECT sum(guests) FROM visits WHERE strftime('%m', day) = '04'"
+ALL = "SELECT sum(guests) FROM visits"
+
+
+@pytest.fixture(scope="module")
+def pool():
+    with ExecutorPool(1) as opened:
+        yield opened
+
+
+@pytest.fixture
+def task(tmp_path):
+    file = tmp_path / "visits.csv"
+    file.write_text("day,guests\n03/04/2025,10\n05/04/2025,20\n04/06/2025,7\n")
+    question = "How many guests came in April?"
+    return SqlTask(id="1", db_id="visits", question=question, gold_sqls=(), databases=(str(file),), dialect="duckdb")
+
+
+def write(*sqls):
+    return [as_completion(sql, "stop", []) for sql in sqls]
+
+
+@pytest.mark.parametrize("repair", [True, False])
+def test_no_other_candidate_answers_in_the_place_of_a_refused_one(task, pool, repair):
+    with pytest.raises(OpenAnswer, match="`dates: dmy` or `dates: mdy` in visits.csv.yaml"):
+        choose(write(APRIL, APRIL, ALL), task=task, executors=pool, repair=repair)
+
+
+def test_a_stray_candidate_refuses_nothing(task, pool):
+    assert choose(write(APRIL, ALL, ALL), task=task, executors=pool, repair=True).execution.rows == ((37,),)
+
+
+def test_a_verified_query_is_refused_too(task, pool):
+    lookup = Lookup([KnownQuestion(question=task.question, sql="SELECT max(day) FROM visits")], pool=pool)
+    answerer = Answerer(
+        carried=Carried(),
+        sampler=SimpleNamespace(),
+        lookup=lookup,
+        verdicts=VerifiedQuestions(lookup, None),
+        executors=pool,
+        budget=lambda _: BudgetConfig(),
+    )
+    [answer] = answerer.answer_each([task])
+    assert isinstance(answer, OpenAnswer)
+    assert answer.trust.certainty == "unsure"
