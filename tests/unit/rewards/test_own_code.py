@@ -44,7 +44,7 @@ def test_a_child_runs_this_code_where_the_working_directory_holds_other_packages
     done = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, timeout=60)
     assert (done.returncode, done.stderr) == (
         1,
-        "error: nowhere is not the address of a Ray dashboard: write http://HEAD:8265\n",
+        "error: nowhere is not the address of a Ray dashboard or a trainer service: write http://HEAD:8266\n",
     )
 
 

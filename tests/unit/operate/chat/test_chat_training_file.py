@@ -111,7 +111,7 @@ def test_a_failed_write_loses_neither_the_file_nor_the_verdict(monkeypatch):
         raise OSError(28, "No space left on device")
 
     file = TrainingFile(JsonlData(train=write("train.jsonl", OWN)))
-    monkeypatch.setattr(Path, "replace", fail)
+    monkeypatch.setattr("os.replace", fail)
     assert confirm(file, "Names?").startswith("Only noted in train.verdicts.log")
     assert json.loads(Path("train.jsonl").read_text()) == OWN
     assert json.loads(file.journal.read_text())["right"] == "SELECT name FROM dog"
