@@ -30,6 +30,7 @@ from selection.token_limit import is_cut_off
 from selection.untrained import WEIGHTS, adapt_signals
 from selection.voters import VOTERS, weigh_results
 from selection.weighing import GUESS_MARGIN, SIGNALS, Option, list_options, rank_places
+from selection.zero_majority import has_zero_majority, put_zero_majority_first
 
 _REFUSED = "the question cannot be put to the model"
 
@@ -97,7 +98,7 @@ def choose(
     if oversized and (first_rows := run_first_rows(oversized.candidate.sql, "model", inquiry.probe)):
         refusal = inquiry.refuse_open(first_rows.sql)
         return found(answer=refusal or _credit(first_rows, oversized, ballots))
-    if refusal := _refuse_open(inquiry, winner, ballots):
+    if refusal := _refuse_open(inquiry, winner, ballots, may_guess=is_untrained and not carried.line_up):
         return Choice(answer=refusal, ballots=ballots, replies=replies)
     if winner is None:
         completions = [completion for sampled in prompted for completion in sampled.completions]
@@ -110,17 +111,18 @@ def choose(
     return found(answer=answer, doubt=winner.doubt)
 
 
-def _refuse_open(inquiry: Inquiry, winner: Ballot | None, ballots: Sequence[Ballot]) -> OpenAnswer | None:
+def _refuse_open(
+    inquiry: Inquiry, winner: Ballot | None, ballots: Sequence[Ballot], *, may_guess: bool
+) -> OpenAnswer | None:
     """The refusal of the winner, or of the queries that may have lost only by the guess with which they were run. Those
     need as many votes as the winner's result has.
     """
-    if winner and (refusal := inquiry.refuse_open(winner.candidate.sql, winner.untranslated)):
+    refuse = partial(inquiry.refuse_open, may_guess=may_guess)
+    if winner and (refusal := refuse(winner.candidate.sql, winner.untranslated)):
         return refusal
     sources = [*list_model_ballots(ballots), *(ballot for ballot in ballots if ballot.entry.known is not None)]
     refusals = {
-        ballot.place: refusal
-        for ballot in sources
-        if (refusal := inquiry.refuse_open(ballot.candidate.sql, ballot.untranslated))
+        ballot.place: refusal for ballot in sources if (refusal := refuse(ballot.candidate.sql, ballot.untranslated))
     }
     if not refusals:
         return None
@@ -152,7 +154,8 @@ def _rank_options(
     )
     if shares is not None:
         options = [adapt_signals(option, inquiry, shares) for option in options]
-    return [options[place] for place in rank_places([option.signals for option in options], weights)]
+    ranked = [options[place] for place in rank_places([option.signals for option in options], weights)]
+    return put_zero_majority_first(ranked, ballots)
 
 
 def _read_replies(task: SqlTask, sampled: Sampled, carried: Carried) -> list[Entry]:
@@ -202,13 +205,15 @@ def _vote(ballots: Sequence[Ballot], task: SqlTask, voter: str) -> Ballot | None
     if not rows:
         return None
     counts_votes = voter in ("value_aware", "majority")
-    skip_trivial = voter == "value_aware"
+    skip_trivial = voter == "value_aware" and not has_zero_majority(ballots)
     competing = _drop_weak_guesses(ballots, skip_trivial=skip_trivial) if counts_votes else ballots
     candidates = [ballot.candidate for ballot in competing]
     if ballots[0].entry.distinct and counts_votes:
         index = weigh_results(candidates, skip_trivial=skip_trivial)
     else:
-        index = VOTERS[voter](candidates, Context(question=task.question, rows=rows))
+        index = VOTERS["majority" if counts_votes and not skip_trivial else voter](
+            candidates, Context(question=task.question, rows=rows)
+        )
     return next(ballot for ballot in ballots if ballot.candidate.index == index)
 
 

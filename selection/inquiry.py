@@ -99,10 +99,10 @@ class Inquiry:
         earlier = self._learned.tables if self._learned else {}
         return find_lost_column(sql, self.probe.dialect, self._schema, earlier)
 
-    def refuse_open(self, sql: str, untranslated: str | None = None) -> OpenAnswer | None:
-        """The refusal of a query whose result depends on something that the data leave open."""
+    def refuse_open(self, sql: str, untranslated: str | None = None, *, may_guess: bool = False) -> OpenAnswer | None:
+        """The refusal of a query whose result depends on something that the data leave open (`ChoiceTest`)."""
         if sql not in self._refusals:
-            self._refusals[sql] = self._choice_test.find_refusal(sql, untranslated)
+            self._refusals[sql] = self._choice_test.find_refusal(sql, untranslated, may_guess=may_guess)
         refusal = self._refusals[sql]
         return OpenAnswer(visible(f"no answer: {refusal.error}")) if refusal else None
 

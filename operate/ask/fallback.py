@@ -74,7 +74,7 @@ class Fallback:
             return _add_reason(unsure, f"the fallback wrote no query: {text[:200]!r}")
         query = Query(database=task.databases[0], sql=sql, budget=budget, dialect=task.dialect)
         probe = Probe(query=query, executors=self._executors)
-        ran = ChoiceTest(probe).find_refusal(sql) or probe.run([sql])[0]
+        ran = ChoiceTest(probe).find_refusal(sql, may_guess=True) or probe.run([sql])[0]
         if ran.status != "ok":
             return _add_reason(unsure, f"the fallback's query failed: {ran.error}")
         basis = f"the small model was unsure, so the fallback {self._config.name} wrote this query"

@@ -30,6 +30,8 @@ RunUnder = Callable[[Assumption], Execution]
 
 _MAIN = re.compile(r'(?i)(?:\bmain|"main")\s*\.')
 _PRODUCT = re.compile(r'(?i)(?<!select)(?<=[\w")])\s*[*/]\s*(?!from\b)[\w"(]')
+_SWAPPED = {"%d": "%m", "%m": "%d", "DD": "MM", "MM": "DD"}
+_DAY_OR_MONTH = re.compile("|".join(_SWAPPED))
 _END = re.compile(r";\s*(?:--.*\s*)*$")
 
 
@@ -43,14 +45,15 @@ class ChoiceTest:
         self._database = probe.query.database
         self._text_choices: dict[tuple[str, str], list[OpenChoice]] = {}
 
-    def find_refusal(self, sql: str, untranslated: str | None = None) -> Execution | None:
+    def find_refusal(self, sql: str, untranslated: str | None = None, *, may_guess: bool = False) -> Execution | None:
         """Returns what stands in the place of the query's result; None if that depends on no open choice.
-        `untranslated` is the query before repair translated it. Raises DatabaseUnreadable.
+        `untranslated` is the query before repair translated it. `may_guess`: its author has not been told the order of
+        day and month, so a format in the query decides nothing. Raises DatabaseUnreadable.
         """
         cause = self._test_loaded(sql)
         # Outside of table files, a query as it is written means what it says about the stored texts.
         if cause is None and (untranslated or self._is_table_file):
-            cause = self._test_texts(sql, untranslated or sql)
+            cause = self._test_texts(sql, untranslated or sql, may_guess=may_guess)
         if cause is None:
             return None
         return Execution(status="unscorable", error=f"the result depends on {cause}", own_doing=True, is_open=True)
@@ -75,9 +78,7 @@ class ChoiceTest:
     def _test_loaded(self, sql: str) -> str | None:
         run = cache(partial(self._run_loaded, sql))
         for choice in sorted(self._loaded_choices, key=lambda choice: not _mentions(sql, choice.column)):
-            if not any(_can_affect(assumption, sql) for assumption in _list_assumptions(choice)):
-                continue
-            if _PRODUCT.search(sql) and any(_mentions(sql, column) for column in choice.converters):
+            if not _can_depend(sql, choice):
                 continue
             if run(NO_ASSUMPTION).status == "ok" and self._depends(sql, run(NO_ASSUMPTION), choice, run):
                 return choice.cause
@@ -94,27 +95,35 @@ class ChoiceTest:
             sql = f"WITH {tables} SELECT * FROM ({_MAIN.sub('', _END.sub('', sql))}\n)"
         return probe.run([sql])[0]
 
-    def _test_texts(self, sql: str, plain_sql: str) -> str | None:
+    def _test_texts(self, sql: str, plain_sql: str, *, may_guess: bool) -> str | None:
         run = cache(lambda text: self._probe.run([text])[0])
 
         @cache
-        def translate(assumption: Assumption) -> str:
+        def translate(column: str, assumption: Assumption) -> str:
+            if may_guess and assumption.dates and _swap_day_and_month(plain_sql, column) != plain_sql:
+                return _swap_day_and_month(sql, column)
             draft = translate_query(plain_sql, run(plain_sql), self._catalog, replace(self._probe, assumed=assumption))
             return draft.sql if draft else plain_sql
 
-        for table, column in self._list_named(plain_sql):
+        def run_under(column: str, assumption: Assumption) -> Execution:
+            return run(translate(column, assumption))
+
+        for choice in self._list_text_choices(plain_sql):
+            if len({translate(choice.column, assumed) for assumed in (NO_ASSUMPTION, *_list_assumptions(choice))}) == 1:
+                continue
+            # A query that fails without repair is told the cause too.
+            own = run(sql) if run(sql).status == "ok" else run_under(choice.column, NO_ASSUMPTION)
+            if choice.alternatives:  # and one that runs without it may sort dates as texts
+                choice = replace(choice, alternatives=(NO_ASSUMPTION, *choice.alternatives))
+            if own.status == "ok" and self._depends(sql, own, choice, partial(run_under, choice.column)):
+                return choice.cause
+        return None
+
+    def _list_text_choices(self, sql: str) -> Iterator[OpenChoice]:
+        for table, column in self._list_named(sql):
             if (table.name, column.name) not in self._text_choices:
                 self._text_choices[table.name, column.name] = list(list_text_choices(table, column, self._probe))
-            for choice in self._text_choices[table.name, column.name]:
-                if all(translate(assumption) == translate(NO_ASSUMPTION) for assumption in _list_assumptions(choice)):
-                    continue
-                # A query that fails without repair is told the cause too.
-                own = run(sql) if run(sql).status == "ok" else run(translate(NO_ASSUMPTION))
-                if choice.alternatives:
-                    choice = replace(choice, alternatives=(NO_ASSUMPTION, *choice.alternatives))
-                if own.status == "ok" and self._depends(sql, own, choice, lambda assumed: run(translate(assumed))):
-                    return choice.cause
-        return None
+            yield from self._text_choices[table.name, column.name]
 
     def _list_named(self, sql: str) -> Iterator[tuple[Table, Column]]:
         schema = self._catalog.schema
@@ -166,8 +175,19 @@ def _mentions(sql: str, name: str) -> bool:
     return fold(name.replace('"', "")) in fold(sql.replace('"', ""))
 
 
-def _can_affect(assumption: Assumption, sql: str) -> bool:
-    return assumption.changes_cells or any(_mentions(sql, table) for table, _ in assumption.stand_ins)
+def _can_depend(sql: str, choice: OpenChoice) -> bool:
+    converts = _PRODUCT.search(sql) and any(_mentions(sql, column) for column in choice.converters)
+    if converts or not re.search(choice.uses, sql, re.IGNORECASE):
+        return False
+    assumptions = _list_assumptions(choice)
+    tables = {table for assumption in assumptions for table, _ in assumption.stand_ins}
+    return any(assumption.changes_cells for assumption in assumptions) or any(_mentions(sql, name) for name in tables)
+
+
+def _swap_day_and_month(sql: str, column: str) -> str:
+    """In the formats with which a query reads the column."""
+    call = rf"""(?i)(?:strptime|to_date|to_timestamp)\(\s*(?:\w+\.)?["`]?{re.escape(column)}["`]?\s*,\s*'[^']*'"""
+    return re.sub(call, lambda found: _DAY_OR_MONTH.sub(lambda field: _SWAPPED[field[0]], found[0]), sql)
 
 
 def _list_assumptions(choice: OpenChoice) -> list[Assumption]:

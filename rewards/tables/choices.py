@@ -24,6 +24,8 @@ class Assumption:
     dates: str | None = None
     century: int | None = None
     """All three are values of the table settings of these names."""
+    in_utc: bool = False
+    """Times with a zone are read as moments, and not as the local times of their cells."""
     currency: str = ""
     rate: float = 1.0
     """For amounts in texts: those that are not in `currency` count so many times."""
@@ -33,7 +35,7 @@ class Assumption:
     @property
     def changes_cells(self) -> bool:
         """Whether files must be loaded again for it."""
-        return self.decimal is not None or self.century is not None
+        return self.decimal is not None or self.century is not None or self.in_utc
 
 
 NO_ASSUMPTION = Assumption()
@@ -56,5 +58,7 @@ class OpenChoice:
     """For rows that must not be combined, such as amounts in different currencies. The assumptions of a group leave its
     own rows as they are, and change or remove all others. Each row of the result must remain under all assumptions of
     one group. So a sum for each group passes, and a sum over several does not."""
+    uses: str = ""
+    """A regular expression. Only a query with a match is tested."""
     converters: tuple[str, ...] = ()
     """A query that names one of these columns, and multiplies or divides, converts between the groups itself."""

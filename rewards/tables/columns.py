@@ -11,7 +11,7 @@ from pathlib import Path
 from rewards.tables.causes import describe_mark
 from rewards.tables.choices import Assumption, OpenChoice
 from rewards.tables.dates import USUAL_CENTURY, shift_century
-from rewards.tables.forms import SLOT, WIDTH, Family, Form, Meaning
+from rewards.tables.forms import IN_UTC, SLOT, WIDTH, Family, Form, Meaning
 from rewards.tables.profile import ColumnProfile
 from rewards.tables.settings import TableSettings, advise
 
@@ -142,7 +142,8 @@ def decide_columns(
             readings.append(_typed(one, assumed.decimal) if reading.choice and assumed.decimal else reading)
         elif one.family() == "date":
             reading = _decide_date(path, one, settings.dates, orders, like)
-            readings.append(_set_century(reading, settings.century or assumed.century or USUAL_CENTURY))
+            century = settings.century or assumed.century or USUAL_CENTURY
+            readings.append(_adjust_dates(reading, century, in_utc=assumed.in_utc))
         else:
             readings.append(_typed(one, ""))
     return readings
@@ -161,14 +162,15 @@ def _typed(column: Profile, convention: str, note: str = "") -> Reading:
     return Reading(type=max((meaning.type for _, meaning in forms), key=WIDTH.index), forms=forms, note=note)
 
 
-def _set_century(reading: Reading, century: int) -> Reading:
+def _adjust_dates(reading: Reading, century: int, *, in_utc: bool) -> Reading:
+    def adjust(form: Form, meaning: Meaning) -> Meaning:
+        if form.has_short_year:
+            return replace(meaning, sql=shift_century(meaning.sql, century))
+        return replace(meaning, sql=IN_UTC) if in_utc and form.name == "zoned" else meaning
+
     if reading.type == "VARCHAR" or reading.forms is None:
         return reading
-    forms = (
-        (form, replace(meaning, sql=shift_century(meaning.sql, century)) if form.has_short_year else meaning)
-        for form, meaning in reading.forms
-    )
-    return replace(reading, forms=tuple(forms))
+    return replace(reading, forms=tuple((form, adjust(form, meaning)) for form, meaning in reading.forms))
 
 
 def _undecided(column: Profile, why: str) -> Reading:

@@ -4,7 +4,7 @@ The first rows decide, and one pass converts all rows and checks that they have 
 are examined. So the types are always those that the whole file gives.
 """
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
 from itertools import groupby
 
@@ -14,6 +14,7 @@ from rewards.quoting import quote_text
 from rewards.tables.choices import OpenChoice
 from rewards.tables.columns import Profile, Reading, Seen
 from rewards.tables.forms import DRESSED, FORMS, MISSING, NO_FORM, QUICK, SLOT, STORED
+from rewards.tables.zones import find_zone_choice
 
 SAMPLE_ROWS = 2048
 _TEXT, _MISSING, _DRESSED = -1, -2, -3
@@ -139,8 +140,17 @@ def _create(
     )
     (counts,) = connection.execute("SELECT " + ", ".join(f"nextval('{name}') - 1" for name in _COUNTERS)).fetchall()
     notes = {name: reading.note for name, reading in zip(source.names, readings, strict=True)}
-    choices = [reading.choice for reading in readings if reading.choice]
+    choices = list(filter(None, _list_choices(connection, source, readings)))
     return Converted(notes=notes, counts=dict(zip(_COUNTERS, counts, strict=True)), profiles=profiles, choices=choices)
+
+
+def _list_choices(
+    connection: duckdb.DuckDBPyConnection, source: Source, readings: Sequence[Reading]
+) -> Iterator[OpenChoice | None]:
+    for index, (name, reading) in enumerate(zip(source.names, readings, strict=True)):
+        yield reading.choice
+        if reading.type == "TIMESTAMP" and any(form.name == "zoned" for form, _ in reading.forms or ()):
+            yield find_zone_choice(connection, f"SELECT {_trim(f'c{index}')} AS cell FROM {source.scan}", name)
 
 
 def _convert(cell: str, reading: Reading, verbatim: bool, workbook: bool) -> str:

@@ -16,6 +16,7 @@ LEAST_READ = 0.9
 ISO_DATE = re.compile(r"[0-9]{4}-[0-9]{2}-[0-9]{2}(?:[ T][0-9]{2}:.*)?")
 _STRICT_ISO = re.compile(r"[0-9]{4}-[0-9]{2}-[0-9]{2}(?:[ T][0-9]{2}:[0-9:.]+ ?(?:Z|[-+][0-9]{2}:[0-9]{2})?)?")
 """SQLite reads these, but none that ends in UTC, +00 or PM."""
+_WITH_OFFSET = re.compile(r"(?P<local>.{10}[ T]..:..(?::..)?)[.0-9]* ?[-+](?!00:00)[0-9]{2}:[0-9]{2}")
 _WEEKDAYS = "monday tuesday wednesday thursday friday saturday sunday".split()
 _WORDS = {
     **dict.fromkeys(MONTHS, "%B"),
@@ -77,6 +78,8 @@ class DateForm:
     """dmy, mdy or ymd, for dates whose form alone does not show it."""
     rivals: tuple["DateForm", ...] = ()
     """The forms of other orders that fit all cells too."""
+    local_chars: int = 0
+    """For ISO texts with offsets from UTC: the length of the local time before them."""
     century: int = USUAL_CENTURY
     """The earliest year that two digits mean."""
     open_year: int | None = None
@@ -144,7 +147,8 @@ def find_text_form(texts: Sequence[str], order: str | None = None, century: int 
     if layouts and not (has_few_others and layouts == {"%Y-%m-%d"}) and (form := _find_formats(texts, order, century)):
         return form
     if texts and len(list(filter(ISO_DATE.fullmatch, texts))) >= LEAST_READ * len(texts):
-        return DateForm(storage="iso", has_time=any(":" in text for text in texts))
+        lengths = [len(found["local"]) for text in texts if (found := _WITH_OFFSET.fullmatch(text))]
+        return DateForm(storage="iso", has_time=any(":" in text for text in texts), local_chars=min(lengths, default=0))
     return None
 
 

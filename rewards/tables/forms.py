@@ -33,6 +33,9 @@ WIDTH = ("BOOLEAN", "TIME", "DATE", "TIMESTAMP", "BIGINT", "HUGEINT", "BIGNUM", 
 MARKS = ("point", "comma")
 ORDERS = ("dmy", "mdy", "ymd")
 ZONE = r"(?:Z|[-+]\d\d(?::?\d\d)?)"
+LOCAL_TIME = f"regexp_replace({SLOT}, '{ZONE}$', '')"
+"""How a time with a zone is read. In UTC, an evening in America would fall on the next day."""
+IN_UTC = f"make_timestamp(epoch_us(TRY_CAST({SLOT} AS TIMESTAMPTZ)))"
 _GAPS = " '’\u00a0\u202f"
 """What separates thousands beside points and commas."""
 
@@ -134,9 +137,7 @@ def _dates() -> Iterator[Form]:
     day, clock = r"\d{4}[-/]\d\d?[-/]\d\d?", r"\d\d?:\d\d(?::\d\d(?:\.\d+)?)?"
     yield _plain("date", "date", day, "DATE", ORDERS)
     yield _plain("timestamp", "date", f"{day}[ T]{clock}(?: UTC)?", "TIMESTAMP", ORDERS)
-    # The cell's own time of day. As a moment in UTC, an evening in America would fall on the next day.
-    local = f"regexp_replace({SLOT}, {quote_text(f'{ZONE}$')}, '')"
-    yield _plain("zoned", "date", f"{day}[ T]{clock}{ZONE}", "TIMESTAMP", ORDERS, local)
+    yield _plain("zoned", "date", f"{day}[ T]{clock}{ZONE}", "TIMESTAMP", ORDERS, LOCAL_TIME)
     yield _plain("dotted", "date", r"\d{4}\.\d\d\.\d\d", "DATE", ORDERS, f"replace({SLOT}, '.', '-')")
     yield _plain("time", "time", clock, "TIME", ("",))
     start = r"(?:\d\d?[-/]\d\d?[-/]|\d\d?\.\d\d?\.)"

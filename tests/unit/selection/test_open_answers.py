@@ -9,6 +9,9 @@ from operate.ask.samplers import as_completion
 from operate.ask.verified import VerifiedQuestions
 from rewards.carriers import SqlTask
 from rewards.sql.executor import ExecutorPool
+from rewards.sql.open_choices import ChoiceTest
+from rewards.sql.probe import Probe
+from rewards.sql.query import Query
 from selection.answer import OpenAnswer
 from selection.carried import Carried
 from selection.lookup import KnownQuestion, Lookup
@@ -41,6 +44,14 @@ def write(*sqls):
 def test_no_other_candidate_answers_in_the_place_of_a_refused_one(task, pool, repair):
     with pytest.raises(OpenAnswer, match="`dates: dmy` or `dates: mdy` in visits.csv.yaml"):
         choose(write(APRIL, APRIL, ALL), task=task, executors=pool, repair=repair)
+
+
+def test_a_format_that_a_model_has_guessed_decides_nothing(task, pool):
+    sql = "SELECT sum(guests) FROM visits WHERE month(strptime(day, '%m/%d/%Y')) = 4"
+    query = Query(database=task.databases[0], sql="", budget=BudgetConfig(), dialect="duckdb")
+    test = ChoiceTest(Probe(query=query, executors=pool))
+    assert test.find_refusal(sql) is None
+    assert "order of day and month" in test.find_refusal(sql, may_guess=True).error
 
 
 def test_a_stray_candidate_refuses_nothing(task, pool):

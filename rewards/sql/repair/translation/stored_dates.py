@@ -26,6 +26,7 @@ _DATE_FUNCTIONS = frozenset(
     "strftime date time datetime julianday unixepoch year quarter month week day hour dayofweek weekday dayname "
     "monthname date_trunc date_part datediff date_diff date_format date_add date_sub timestampdiff last_day".split()
 )
+_DISTANCES = frozenset("julianday unixepoch datediff date_diff timestampdiff".split())
 _EXTREMES = ("min", "max")
 _ISO_START = re.compile(r"[12][0-9]{3}(?:-[0-9]{2}(?:-[0-9]{2}(?:[ T][0-9]{2}[0-9:.]*)?)?)?")
 _ISO_PATTERN = re.compile(r"[12][0-9]{3}(?:%|-.*)|%[12][0-9]{3}-[0-9]{2}.*|____-.*")
@@ -43,8 +44,20 @@ def read_stored_dates(editor: Editor) -> None:
             if _needs_date(column, profile, editor):
                 _convert(column, column, profile, editor)
                 _convert_literals(column, profile.date_form, editor)
+        elif profile and profile.date_form and profile.date_form.local_chars and _needs_calendar(column):
+            change = f"read the times of {column.name}, such as {profile.example!r}, in their own zone"
+            editor.wrap(editor.locate(column), f"substr({{}}, 1, {profile.date_form.local_chars})", change)
     for key in editor.tree.find_all(exp.Ordered):
         _sort_by_date(key, editor)
+
+
+def _needs_calendar(column: exp.Column) -> bool:
+    """Whether a function takes its day or hour, which the engine would take in UTC. A distance needs the zone."""
+    _, user = find_user(column)
+    is_distance = function_name(user) in _DISTANCES or (user is not None and "'%s'" in user.sql())
+    if isinstance(user, exp.Cast):
+        return name_type(user) == "DATE"
+    return is_taken_for_date(column) and not is_distance
 
 
 def drop_date_call(node: exp.Expr, editor: Editor) -> None:

@@ -14,6 +14,7 @@ PEOPLE = "name,born\nAda,25/03/55\nBen,14/07/82\nCy,30/11/99\n"
 VISITS = "day,guests\n03/04/2025,10\n05/04/2025,20\n04/06/2025,7\n"
 BILLS = "client,amount,currency,qty\nAda,100,USD,1\nBen,5000,JPY,2\nCy,20,USD,3\n"
 DERIVED = "w,born,fee\n1.250 kg,25/03/55 (x),$100\n2.500 kg,14/07/82 (y),$20\n3.125 kg,30/11/99 (y),€5\n"
+ZONES = "id,paid\n1,2025-03-31T21:30:00-05:00\n2,2025-04-01T01:00:00+02:00\n"
 LARGE = "SELECT count(*) FROM t WHERE people > 100000"
 
 
@@ -46,6 +47,7 @@ def run(pool, database, sql):
         (VISITS, "", "SELECT guests FROM t ORDER BY day DESC LIMIT 1", "order of day and month"),
         (BILLS, "", "SELECT sum(amount) FROM t;", "several currencies (JPY, USD)"),
         (BILLS, "", "SELECT client FROM main.t ORDER BY amount DESC LIMIT 1", "several currencies"),
+        (ZONES, "", "SELECT id FROM t ORDER BY paid LIMIT 1", "time zones of column 'paid'"),
         (DERIVED, "derive: true", "SELECT sum(w_number) FROM t", "decimal mark in column 'w'"),
         (DERIVED, "derive: true", "SELECT min(born_year) FROM t", "century in column 'born'"),
         (DERIVED, "derive: true", "SELECT sum(fee_number) FROM t", "fee_number lacks '€5'"),
@@ -73,7 +75,8 @@ def test_an_open_result_is_refused_with_its_cause(tmp_path, pool, text, settings
         (BILLS, "", "SELECT sum(amount / CASE currency WHEN 'JPY' THEN 100 ELSE 1 END) FROM t", [(170,)]),
         (BILLS.replace("amount", "amount_usd"), "", "SELECT sum(amount_usd) FROM t", [(5120,)]),
         (DERIVED, "derive: true", "SELECT fee_number FROM t", [(100,), (20,), (None,)]),
-        ("id,paid\n1,2025-03-31T21:30:00-05:00\n", "", "SELECT month(paid), hour(paid) FROM t", [(3, 21)]),
+        (ZONES, "", "SELECT month(paid), hour(paid) FROM t", [(3, 21), (4, 1)]),
+        (ZONES, "text: [paid]", "SELECT id FROM t ORDER BY paid::TIMESTAMPTZ LIMIT 1", [(2,)]),
     ],
 )
 def test_any_other_result_is_given(tmp_path, pool, text, settings, sql, rows):
