@@ -29,7 +29,7 @@ from conf.evaluation_points import replace_points
 from conf.explain import explain_validation, fields_at, nearest
 from conf.notice import warn_once
 from conf.options import chosen_groups, list_options, preset
-from conf.own_data import load_implied
+from conf.own_data import choose_experiment, load_implied
 from conf.passwords import NO_PASSWORD, with_password, without_passwords, without_secrets
 from conf.paths import inner_types, kinds
 from conf.schema.base import Section
@@ -53,10 +53,23 @@ def load(schema: type[Config], primary: str, overrides: Sequence[str], *, of_fil
     """
     refuse_stray_words(schema, primary, overrides)
     attempt = partial(_load, schema, primary, of_files=of_files)
-    config, warnings = load_implied(overrides, attempt) if primary == "train" else attempt(overrides)
+    config: Config
+    if primary == "train":
+        config, warnings, _ = load_implied(overrides, attempt)
+    else:
+        config, warnings = attempt(overrides)
     for sentence in warnings:
         warn_once(visible(sentence))
     return config.usable() if isinstance(config, Section) else config
+
+
+def name_experiment(schema: type[Config], overrides: Sequence[str]) -> list[str]:
+    """A command line of `quorum train` that names the experiment which it would get. Settings that a program adds to
+    it, such as another path of the model, then cannot change that choice. Raises ConfigError.
+    """
+    if choose_experiment(overrides) is None:
+        return list(overrides)
+    return load_implied(overrides, partial(_load, schema, "train")).settings
 
 
 def _load(

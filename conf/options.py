@@ -15,6 +15,7 @@ FIRST_CHOICES = {
         "finer_small",
         "finer_3b_spider",
         "finer_3b_bird",
+        "grpo",
         "own_data",
         "own_data_large",
         "agent_small",

@@ -31,9 +31,9 @@ from typing import Any
 from benchmarks.head_to_head.run import begin, measure
 from conf.cli import run_entrypoint
 from conf.errors import ConfigError, QuorumError
-from conf.load import load, quoted
+from conf.load import load, name_experiment, quoted
 from conf.output import replace_text
-from conf.own_data import typed_values
+from conf.own_data import choose_experiment, typed_values
 from conf.paths import absolute
 from conf.schema.contest import ContestConfig
 from conf.schema.curation import BuildConfig
@@ -102,6 +102,8 @@ def _trainings(config: ContestConfig) -> tuple[PlannedRun, ...]:
         *("data=jsonl", f"data.train={quoted(f'{data}/train.parquet')}"),
         *(f"data.heldout={quoted(f'{data}/valid.parquet')}", "logging.progress=plain", *config.tune),
     )
+    if config.grpo is not None and choose_experiment([*common, *config.grpo]) != choose_experiment(common):
+        common = tuple(name_experiment(TrainConfig, common))  # both trainings need the same recipe
     own = (f"run.dir={quoted(config.output)}", "resume=auto")
     tuning = PlannedRun(module="trainer.sft", folder=folder / "tuned", arguments=(*common, *own, "run.name=tuned"))
     start = _decisive(tuning)

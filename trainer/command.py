@@ -8,13 +8,13 @@ from typing import Literal
 
 from conf.buckets import key_of
 from conf.errors import ConfigError
-from conf.own_data import OWN_DATA, defaults_to_own_data, typed_values
+from conf.own_data import write_experiment
 from conf.own_files import CommandLine
 from conf.paths import absolute
 from conf.schema.root import TrainConfig
-from conf.schema.stages import RunConfig
 from conf.verbs import LEFT_OUT
 from trainer.recording.recipe_rate import find_recipe_rate
+from trainer.resuming.begun_experiment import find_begun_experiment
 from trainer.resuming.saved_settings import with_saved_settings
 
 
@@ -26,8 +26,10 @@ class TrainingCommand:
 
     def configure(self, line: CommandLine, here: Path) -> TrainConfig:
         """The configuration of one run, with absolute paths. A resumed run keeps what `line` does not name."""
-        if _continues_another_experiment(line.settings, here):
-            line = replace(line, from_files=("experiment=quickstart", *line.from_files))
+        written = line.settings
+        if begun := find_begun_experiment(written, here):
+            line = replace(line, from_files=(*write_experiment(begun, written), *line.from_files))
+            written = [f"experiment={begun}", *written]
         config = absolute(line.load(TrainConfig, "train"), here)
         recipe_rate = find_recipe_rate(line, config.learner.learning_rate)
         if config.resume == "auto" and key_of(Path(config.run.dir)) is not None:
@@ -35,8 +37,8 @@ class TrainingCommand:
 
             fetch_run(config)
         if config.resume == "auto":
-            config = with_saved_settings(config, line.settings)
-        config = with_written_fixed(config, line.settings)
+            config = with_saved_settings(config, written)
+        config = with_written_fixed(config, written)
         if self.module == "trainer.sft":
             from records.index.register import JOB_ID  # slow to import
 
@@ -64,22 +66,6 @@ def with_written_fixed(config: TrainConfig, settings: Sequence[str]) -> TrainCon
         return config
     free = tuple(name for name in config.plan.choose if not is_written(name))
     return config.model_copy(update={"plan": config.plan.model_copy(update={"choose": free})})
-
-
-def _continues_another_experiment(settings: Sequence[str], here: Path) -> bool:
-    """Whether a command that gets experiment=own_data by default resumes a run that began without it, as runs of
-    earlier releases did. Such a run keeps its name, and what it accepted. Raises RecordsDamaged.
-    """
-    typed, default = typed_values(settings), RunConfig()
-    if typed.get("resume") != "auto" or not defaults_to_own_data(settings):
-        return False
-    from records.run_folder import CONFIG, read_config  # slow to import, and a new run does not need it
-
-    runs = here / Path(typed.get("run.dir", default.dir)).expanduser()
-    names = [typed["run.name"]] if "run.name" in typed else [OWN_DATA, default.name]
-    saved = next((read_config(runs / name) for name in names if (runs / name / CONFIG).is_file()), {})
-    pretrained = saved.get("data", {}).get("type") == "jsonl" and saved.get("model", {}).get("type") == "pretrained"
-    return pretrained and not saved.get("checkpoint", {}).get("best")
 
 
 def check_sft_alone(config: TrainConfig, typed: Sequence[str]) -> None:

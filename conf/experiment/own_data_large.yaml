@@ -10,23 +10,9 @@ defaults:
   - override /prompt: finer
   # With execution alone, a 3B model nearly stopped writing joins (docs/three_billion.md).
   - override /reward: atomic
+  - override /sft: adapters
 run: {name: own_data_large}
 prompt: {thinking: false, linking: values, max_tokens: 3072}
-sft:
-  enabled: true
-  # An upper limit.
-  epochs: 6.0
-  batch_size: 16
-  packing: shared_prefix
-  learning_rate: 2.0e-4
-  max_tokens: ${one_sequence_or:1024}
-  search_minutes: 4.0
-  every: 20
-  most_checkpoints: 30
-  evaluate: true
-  patience: 3
-  # All seeds of GRPO start from one stage.
-  seed: 0
 algo:
   unsolved: gold
   sampler: {type: difficulty, unseen_first: true, questions: 4, prior: 0.25, floor: 0.1}

@@ -6,7 +6,7 @@ from typing import Annotated, Literal
 
 from pydantic import Field, NonNegativeFloat, NonNegativeInt, PositiveFloat, PositiveInt, model_validator
 
-from conf.schema.base import ModelText, Needs, Section
+from conf.schema.base import ModelText, Needs, Section, Word
 from conf.schema.endpoint import http_address
 
 RATIO = Needs("algo.updates_per_step>1")
@@ -217,6 +217,9 @@ class AlgoConfig(Section):
     """On-policy distillation: a model with the student's tokens that scores each sampled token. It is named like
     model.path, or by the address of a vLLM server. Its signal is added to that of the rewards, and training questions
     then need neither a query nor an answer (docs/distillation.md). null: no teacher."""
+    teacher_name: Annotated[Word | None, Needs(".teacher!=null")] = None
+    """Which model of the teacher's server teaches: its base model, or one of its LoRA adapters, by the name that the
+    server lists. null: its only model. A server with several is then refused."""
     kl: KlConfig = KlConfig()
     importance: ImportanceConfig = ImportanceConfig()
     entropy: EntropyConfig = EntropyConfig()
@@ -275,6 +278,8 @@ class AlgoConfig(Section):
                 raise ValueError("teacher: an address without ? and # expected, such as http://host:8000/v1")
             # A run on the trainer service may be followed by @CHECKPOINT.
             http_address(self.teacher.partition("/runs/")[0])
+        if self.teacher_name is not None and self.teacher_model is not None:
+            raise ValueError("teacher_name chooses among the models of a server, and teacher is none: leave it out")
         if self.teacher is not None and self.resample:
             raise ValueError("resample=true replaces groups of equal rewards, which a teacher teaches: set it to false")
         return self

@@ -4,7 +4,7 @@ instances`.
 
 from collections.abc import Iterator
 from ipaddress import ip_address
-from typing import Annotated
+from typing import Annotated, Self
 
 from pydantic import AfterValidator, Field, NonNegativeInt, PositiveFloat, PositiveInt, field_validator
 
@@ -31,6 +31,14 @@ class ScoreConfig(Section):
 
     def doubts(self) -> Iterator[str]:
         return idle_length_penalty(self.reward)
+
+    def usable(self) -> Self:
+        """The cases may answer any prompt, so only a reward for the format demands that the query stands alone."""
+        form = self.reward.format
+        if form.enabled or form.strict is not None:
+            return self
+        reward = self.reward.model_copy(update={"format": form.model_copy(update={"strict": False})})
+        return self.model_copy(update={"reward": reward})
 
 
 class RewardHttpConfig(Section):

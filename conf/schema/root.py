@@ -56,6 +56,7 @@ class Origin:
 
     settings: tuple[str, ...] = field(default=(), compare=False)
     recipe_rate: float | None = field(default=None, compare=False)
+    is_frozen_unasked: bool = field(default=False, compare=False)
 
 
 class TrainConfig(Section):
@@ -106,6 +107,15 @@ class TrainConfig(Section):
         noted = self.model_copy()
         noted._origin = replace(self._origin, recipe_rate=rate)
         return noted
+
+    @property
+    def is_frozen_unasked(self) -> bool:
+        """Whether an experiment that the user has not named freezes weights, as only that for small models does."""
+        return self._origin.is_frozen_unasked
+
+    def note_written(self, names: frozenset[str]) -> None:
+        is_unasked = names.isdisjoint(("experiment", "learner", "learner.frozen"))
+        self._origin = replace(self._origin, is_frozen_unasked=is_unasked and bool(self.learner.frozen))
 
     @model_validator(mode="before")
     @classmethod
@@ -248,7 +258,22 @@ class TrainConfig(Section):
         return is_small and pays_running and published
 
     def usable(self) -> Self:
-        return self._with_positions()._with_embedder()._with_sft_evaluations()
+        return self._with_positions()._with_embedder()._with_sft_evaluations()._with_own_format()
+
+    def _with_own_format(self) -> Self:
+        """A prompt of the user's own earns its reward in the form that it asks for, where nothing else is written. Its
+        query may stand in tags or prose, and <think> is demanded only if the prompt or an SFT stage teaches it.
+        """
+        prompt, form = self.prompt, self.reward.format
+        if prompt.system is None and prompt.user is None:
+            return self
+        changed = {"strict": False} if form.strict is None else {}
+        asks_to_think = prompt.user is None or "<think>" in f"{prompt.system} {prompt.user}"
+        is_written = bool({"enabled", "thinking"} & form.model_fields_set)
+        if form.thinking and not (asks_to_think or self.sft.enabled or is_written):
+            changed["enabled"] = False
+        reward = self.reward.model_copy(update={"format": form.model_copy(update=changed)})
+        return self.model_copy(update={"reward": reward})
 
     def _with_sft_evaluations(self) -> Self:
         """SFT is evaluated at its checkpoints, so sft.every=0 switches off the evaluations of an experiment."""

@@ -7,9 +7,10 @@ from pathlib import Path
 from typing import Self
 
 from conf.errors import ConfigError
-from conf.load import load, quoted
+from conf.load import load, name_experiment, quoted
+from conf.own_data import OWN_DATA_LARGE, choose_experiment, typed_values
 from conf.passwords import NO_PASSWORD
-from conf.paths import relative_paths, runs_bucket
+from conf.paths import absolute, relative_paths, runs_bucket
 from conf.schema.agent import AgentBenchmark
 from conf.schema.benchmark import (
     BirdBenchmark,
@@ -29,6 +30,7 @@ from operate.jobs.functions import find_functions, pack_functions, write_setting
 from operate.jobs.named_paths import NAMED_IN_WORDS, JobConfig, Paths, list_named_paths, write_paths
 from operate.jobs.service_client import ServiceClient, find_service
 from records.model_folder import read_choice
+from trainer.plan.movable import check_before_download
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -115,6 +117,10 @@ def prepare(kind: Kind, overrides: Sequence[str], base: Path | None, address: st
     """
     arguments = (*overrides, ON_CLUSTER)
     typed = load(kind.schema, kind.primary, arguments)
+    if isinstance(typed, TrainConfig):
+        arguments = _keep_recipe(typed, arguments)
+        if kind.module == "trainer" and typed.resume == "never":  # only the cluster knows whether a run has begun
+            check_before_download(absolute(typed, base or Path.cwd()))
     specs = typed.reward.function_specs if isinstance(typed, TrainConfig) else []
     functions, must_send = find_functions(specs, base)
     job = _Draft(kind=kind, arguments=arguments, config=typed, functions=functions if must_send else ())
@@ -156,6 +162,18 @@ class _Draft:
     def move(self, paths: Paths) -> Self:
         """The job's working directory is its package, so what was relative is said again."""
         return self.add([f"++{name}={_written(path)}" for name, path in paths.items()])
+
+
+def _keep_recipe(config: TrainConfig, arguments: tuple[str, ...]) -> tuple[str, ...]:
+    """A model's size may choose the experiment, which names the run. The model may be visible only here, or only on
+    the cluster, and the job's name must be the same in both places.
+    """
+    written = typed_values(arguments)
+    if "experiment" in written or config.model.type == "tiny":
+        return arguments
+    if choose_experiment(arguments) == OWN_DATA_LARGE:
+        return tuple(name_experiment(TrainConfig, arguments))
+    return arguments if "run.name" in written else (*arguments, f"run.name={config.run.name}")
 
 
 def _write_loaded_values(config: JobConfig, arguments: Sequence[str]) -> list[str]:

@@ -10,6 +10,7 @@ from pathlib import Path
 from conf.driver import WITHOUT_BFLOAT16, lacks_bfloat16
 from conf.installation import device_of, installed
 from conf.load import load
+from conf.model_size import LARGE
 from conf.processor import multiplies_bfloat16
 from conf.schema.root import TrainConfig
 from operate.new.project import ONE_DATABASE, WITH_SCHEMA, Project, Recipe
@@ -18,7 +19,6 @@ from trainer.plan.choice import find_choice
 from trainer.plan.devices import visible_devices
 from trainer.plan.layout import GIB, Machine
 from trainer.plan.machine import assumed, here
-from trainer.plan.recipe import LARGE
 
 _CODERS = tuple(f"Qwen/Qwen2.5-Coder-{size}B-Instruct" for size in ("7", "3", "1.5", "0.5"))
 FOR_RESEARCH = _CODERS[1]

@@ -13,7 +13,7 @@ def warned(line, schema=TrainConfig, primary="train"):
     warn_once.cache_clear()
     with redirect_stderr(io.StringIO()) as said:
         config = load(schema, primary, line.split() if isinstance(line, str) else line)
-    lines = [one for one in said.getvalue().splitlines() if not one.startswith("experiment=own_data was chosen")]
+    lines = [one for one in said.getvalue().splitlines() if not one.startswith("experiment=")]
     assert all(one.startswith("warning: ") for one in lines)
     return config, [one.removeprefix("warning: ") for one in lines]
 

@@ -1,9 +1,10 @@
 """quorum plan: says what a training run will need, without starting it.
 
-Prints the place and memory of each process, and the time and cost of a step. It takes the settings of `quorum train`.
+Prints what is trained and by which signals, the place and memory of each process, and the time and cost of a step. It
+takes the settings of `quorum train`.
 On a CPU it times the machine for a few seconds, and counts the tokens of the data if that is given.
 For a model on the hub whose size it does not know, it fetches config.json. For an update in bfloat16, it also
-reads a sample of the weights, of less than a megabyte, and warns if few of them can move.
+reads a sample of the weights, of less than a megabyte, and refuses the run if few of them can move.
 
 Examples:
   quorum plan experiment=finer_3b_bird cluster=split
@@ -23,6 +24,7 @@ from conf.own_files import read_command_line
 from conf.schema.root import TrainConfig
 from conf.terminal import say
 from records.model_folder import local_folder, model_folder
+from records.run_folder import CONFIG
 from rollout.models.hub import find_cached
 from rollout.shape import PUBLISHED, ModelShape, shape_of
 from rollout.tasks import load_tasks
@@ -35,10 +37,11 @@ from trainer.plan.data_memory import describe_data, describe_shortage
 from trainer.plan.devices import visible_devices
 from trainer.plan.duration import describe_duration
 from trainer.plan.machine import assumed, here
-from trainer.plan.movable import describe_stuck_weights
-from trainer.plan.recipe import find_misfits
+from trainer.plan.movable import check_movable
+from trainer.plan.recipe import check_chosen_recipe, find_misfits
 from trainer.plan.scaling import scaled
 from trainer.plan.stages import without_skipped_sft
+from trainer.plan.subject import describe_training
 from trainer.plan.text import (
     MODELLED,
     chosen,
@@ -66,13 +69,15 @@ def _plan(config: TrainConfig) -> int:
     config = with_written_fixed(config, settings)
     machine_of = here if _is_for_these_devices(config, settings) else assumed
     shape, machine = _find_shape(config, folder), machine_of(config)
+    check_chosen_recipe(config, shape)
+    sys.stdout.write("\n".join(describe_training(config, shape)) + "\n")
+    sys.stdout.flush()
     for sentence in find_misfits(config, shape):
         say(f"warning: {sentence}")
     if sentence := describe_float32_rate(config.learner):
         say(f"warning: {sentence}")
     with listening(Lines(say)):
-        if sentence := describe_stuck_weights(config, folder):
-            say(f"warning: {sentence}")
+        check_movable(config, folder, is_resumed=_is_resumed(config))
     if change := choose(config, shape, machine):
         sys.stdout.write(chosen(shown(change), machine) + "\n")
         config = applied(config, change)
@@ -95,6 +100,10 @@ def _plan(config: TrainConfig) -> int:
     if folder is not None:
         check_policy(config, folder)
     return 0
+
+
+def _is_resumed(config: TrainConfig) -> bool:
+    return config.resume == "auto" and (Path(config.run.dir) / config.run.name / CONFIG).is_file()
 
 
 def _find_shape(config: TrainConfig, folder: Path | None) -> ModelShape:

@@ -118,6 +118,14 @@ def _shape(config: TrainConfig, policy: Path | None) -> ModelShape:
     return from_config(json.loads((policy / "config.json").read_text(encoding="utf-8")))
 
 
+def find_shape(config: TrainConfig, policy: Path | None) -> ModelShape | None:
+    """None for an unusual model, for which `check_plan` says why."""
+    try:
+        return _shape(config, policy)
+    except _NO_SHAPE:
+        return None
+
+
 def with_layout(config: TrainConfig, policy: Path | None, tasks: TaskSet, *, sft_alone: bool) -> TrainConfig:
     """`with_choices`, and the ranks that the SFT stage gets. It logs why they are fewer than the stage asks for."""
     if sft_alone:

@@ -1,21 +1,27 @@
-"""Counts the weights that an update can move, and warns of a run that rounds nearly all of its steps away.
+"""Counts the weights that an update can move, and refuses a new run that rounds nearly all of its steps away.
 
 A step of AdamW is about the learning rate at most, whatever the gradient. It is lost if it is less than half the
 distance to the next number that the weight's format holds. In bfloat16 at 8e-6, that is so for every weight above 2^-8.
 """
 
 import logging
+import os
 import re
 from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING
 
 from conf.events import report
+from conf.paths import split_checkpoint
 from conf.schema.learner import LearnerConfig, ModelConfig
 from conf.schema.root import TrainConfig
 from conf.shipped import is_shipped
 from conf.terminal import visible
-from records.model_folder import read_choice
+from records.model_folder import policy_of, read_choice
+from rollout.errors import ModelFolderMissing
+from rollout.models.hub import NAME
+from rollout.models.lora_folder import is_adapter
+from trainer.plan.layout import PlanImpossible
 
 if TYPE_CHECKING:
     import numpy as np
@@ -26,6 +32,7 @@ FEWEST_MOVABLE = 0.05
 """A guess between SmolLM2, which did not learn with 2 %, and the 10 to 17 % of usual models at the published rate."""
 SAFE_FLOAT32_RATE = 1e-7
 """From this rate on, an update in float32 moves every weight below 1, so no file needs to be read."""
+STARTS_ANYWAY = "plan.refuse=false starts it all the same"
 RANDOM_DEVIATION, RANDOM_NUMBERS = 0.02, 2**17
 """transformers draws new weights from a normal distribution with this deviation."""
 PART_NAMES = {"embeddings": re.compile(r"embed|lm_head|\bw[tp]e\b"), "mlp": re.compile(r"\.mlp\.")}
@@ -50,19 +57,70 @@ def count_movable(weights: "np.ndarray", rate: float, *, in_bfloat16: bool) -> f
 
 
 def describe_stuck_weights(config: TrainConfig, folder: Path | None) -> str:
-    """The warning, or '' if none is due. `folder` is the model's, if it is on this machine. Without it, a model is
-    sampled in the hub's cache or on the hub. If nothing can be sampled, that is logged.
+    """Why the run cannot learn, or '' if it can. `folder` is the model's, if it is on this machine. Without it, a model
+    is sampled in the hub's cache or on the hub. If nothing can be sampled, that is logged.
     """
-    learner = config.learner
-    if learner.lora.rank or (not learner.updates_in_bfloat16 and learner.learning_rate >= SAFE_FLOAT32_RATE):
+    if _moves_any_weight(config.learner):
         return ""
     from rollout.models.weight_sample import WeightsUnread  # it imports numpy
 
     try:
-        weights = _sample_trained(config.model, folder, learner)
+        return _describe_sample(_sample_trained(config.model, folder, config.learner), config.learner)
     except WeightsUnread as error:
         logger.info(f"the weights that an update can move were not counted ({visible(str(error))})")
         return ""
+
+
+def check_movable(config: TrainConfig, folder: Path | None, *, is_resumed: bool) -> None:
+    """Raises PlanImpossible for a new run that cannot learn. With plan.refuse=false, an event puts a warning at the top
+    of the run's report, where once is enough.
+    """
+    if not (reason := describe_stuck_weights(config, folder)):
+        return
+    if is_resumed:
+        logger.warning(f"warning: {reason}")
+    elif config.plan.refuse:
+        raise PlanImpossible(f"{reason} ({STARTS_ANYWAY})")
+    else:
+        report("weights_stuck", "learner", f"warning: {reason}.")
+
+
+def check_before_download(config: TrainConfig) -> None:
+    """Raises PlanImpossible for a new run that cannot learn, if that shows before its model is downloaded or sent to a
+    cluster. Otherwise it says nothing, since `check_movable` follows where the model is.
+    """
+    model, learner = config.model, config.learner
+    if not config.plan.refuse or _moves_any_weight(learner):
+        return
+    from rollout.models.weight_sample import WeightsUnread  # it imports numpy
+
+    try:
+        folder = _find_weights(model.path) if model.type == "pretrained" else None
+        reason = _describe_sample(_sample_trained(model, folder, learner), learner)
+    except (WeightsUnread, ModelFolderMissing):
+        return
+    if reason:
+        raise PlanImpossible(f"{reason} ({STARTS_ANYWAY})")
+
+
+def _find_weights(path: str) -> Path | None:
+    """The folder of a model on this machine, or None for a name on the hub. Nothing is converted or merged. Raises
+    ModelFolderMissing for any other model.
+    """
+    if split_checkpoint(Path(path))[0].is_dir():
+        folder = policy_of(Path(path))
+        if not is_adapter(folder):
+            return folder
+    elif NAME.fullmatch(path) and not os.path.exists(path):
+        return None
+    raise ModelFolderMissing(f"model.path={path} has no weights that can be read as they are")
+
+
+def _moves_any_weight(learner: LearnerConfig) -> bool:
+    return learner.lora.rank > 0 or (not learner.updates_in_bfloat16 and learner.learning_rate >= SAFE_FLOAT32_RATE)
+
+
+def _describe_sample(weights: "np.ndarray", learner: LearnerConfig) -> str:
     share = count_movable(weights, learner.learning_rate, in_bfloat16=learner.updates_in_bfloat16)
     if share >= FEWEST_MOVABLE:
         return ""
@@ -70,19 +128,10 @@ def describe_stuck_weights(config: TrainConfig, folder: Path | None) -> str:
     if learner.updates_in_bfloat16:
         dtype, remedy = "bfloat16", f"learner.update_dtype=float32 {remedy}, which needs more memory"
     return (
-        f"only {100 * share:.1f} % of this model's weights can move, so the run may learn next to nothing: in {dtype}, "
-        f"a step of learner.learning_rate={learner.learning_rate:g} is rounded away for all others. Write {remedy}"
+        f"only {100 * share:.1f} % of this model's weights can move, so the run would learn next to nothing: in "
+        f"{dtype}, a step of learner.learning_rate={learner.learning_rate:g} is rounded away for all others. "
+        f"Write {remedy}"
     )
-
-
-def warn_of_stuck_weights(config: TrainConfig, folder: Path | None, *, is_resumed: bool) -> None:
-    """The event puts the warning at the top of the run's report, where once is enough."""
-    if not (warning := describe_stuck_weights(config, folder)):
-        return
-    if is_resumed:
-        logger.warning(f"warning: {warning}")
-    else:
-        report("weights_stuck", "learner", f"warning: {warning}.")
 
 
 def _sample_trained(model: ModelConfig, folder: Path | None, learner: LearnerConfig) -> "np.ndarray":

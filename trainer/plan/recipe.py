@@ -1,13 +1,23 @@
-"""Finds settings that are made for a model of another size. They are valid, so each gets a warning."""
+"""Finds settings that are made for a model of another size. Those that the user chose get a warning."""
 
 from collections.abc import Iterator
 
+from conf.errors import ConfigError
+from conf.model_size import LARGE
 from conf.schema.root import TrainConfig
 from rollout.shape import ModelShape
 from trainer.plan.advice import ADAPTER_RATES, advise_rates, shown
 
-LARGE = 450e6
-"""From so many weights on, a model follows an instruction and reads a schema. That includes those called 0.5B."""
+
+def check_chosen_recipe(config: TrainConfig, shape: ModelShape) -> None:
+    """Raises ConfigError if a large model has got the recipe for small ones, because its size showed only when it was
+    loaded, as that of a GGUF file does.
+    """
+    if config.is_frozen_unasked and shape.parameters >= LARGE:
+        raise ConfigError(
+            f"the model has {shape.parameters / 1e9:.1f} B weights, which did not show when the experiment was chosen: "
+            "write experiment=own_data_large, or experiment=grpo for plain GRPO on all weights"
+        )
 
 
 def find_misfits(config: TrainConfig, shape: ModelShape) -> Iterator[str]:

@@ -46,7 +46,7 @@ from trainer.evaluation.known_questions import set_unanswerable_aside
 from trainer.learner.allocator import describe_unshareable
 from trainer.link import fit_selector, teachable
 from trainer.plan.machine import check_data_memory, check_disk_early, check_gpu, check_plan
-from trainer.plan.movable import warn_of_stuck_weights
+from trainer.plan.movable import check_movable
 from trainer.prepared.cache import reuse_whole
 from trainer.prepared.sample import SELECTOR_STEPS, Sample, choose_sample, name_sample, read_sample, sample_for_selector
 from trainer.resuming.inherited import read_inheritance, select_inherited
@@ -173,7 +173,7 @@ def check_inputs(config: TrainConfig, inputs: Inputs, console: RunConsole, *, sf
     if inputs.policy is not None:
         _check_folder(config, inputs.policy)
     if not sft_alone:
-        warn_of_stuck_weights(config, inputs.policy, is_resumed=inputs.is_resumed)
+        check_movable(config, inputs.policy, is_resumed=inputs.is_resumed)
     check_plan(config, inputs.policy, None if sft_alone else inputs.tasks, sft_alone=sft_alone)
     if config.cluster.address is None and config.cluster.accelerator == "cpu":
         check_engines("cpu", config.rollout.engine.dtype)

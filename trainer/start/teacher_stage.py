@@ -19,8 +19,8 @@ TEACHER = "the teacher"
 REMEDY = "set algo.teacher to the teacher that the run began with"
 
 
-def check_teacher(config: TrainConfig, inputs: Inputs, before: Saved | None) -> Inputs:
-    """The inputs, with the model of a server in their identity. Raises QuorumError."""
+def check_teacher(config: TrainConfig, inputs: Inputs, before: Saved | None) -> tuple[TrainConfig, Inputs]:
+    """The settings and the inputs. The model of a server is then named in both. Raises QuorumError."""
     from trainer.teacher.checks import check_model, check_questions, check_server  # slow to import
 
     algo = config.algo
@@ -28,10 +28,12 @@ def check_teacher(config: TrainConfig, inputs: Inputs, before: Saved | None) -> 
     assert inputs.policy is not None, "the schema refuses a teacher for a model that the run builds"
     check_questions(config, inputs.tasks)
     if algo.teacher_model is not None:
-        check_model(config, algo.teacher_model, inputs.policy, inputs.tasks)
-        return inputs
-    name = check_server(config, algo.teacher, inputs.policy, inputs.tasks)
-    return _pin(Fact(name, f"the server's model {name}", REMEDY), config, inputs, before)
+        check_model(config, algo.teacher_model, inputs.policy, inputs.tasks, is_resumed=before is not None)
+        return config, inputs
+    begun_with = before.facts[TEACHER].value if before and TEACHER in before.facts else None
+    name = check_server(config, algo.teacher, inputs.policy, inputs.tasks, begun_with=begun_with)
+    inputs = _pin(Fact(name, f"the server's model {name}", REMEDY), config, inputs, before)
+    return config.model_copy(update={"algo": algo.model_copy(update={"teacher_name": name})}), inputs
 
 
 def fetch_teacher(config: TrainConfig, inputs: Inputs, before: Saved | None) -> tuple[TrainConfig, Inputs]:

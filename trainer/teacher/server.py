@@ -19,6 +19,7 @@ from conf.terminal import visible
 from rewards.hosted.client import FIRST_PAUSE_S, LONGEST_PAUSE_S, QUOTED, open_http_client
 from rewards.hosted.keys import OPENAI_KEY, OPENAI_URL, read_key, warn_of_plain_http
 from trainer.batch.sequences import TrainingSequence
+from trainer.teacher.source import TeacherUnfit
 from trainer.teacher.teacher import Reply, TeacherFailed, Tokens, pick_sampled, report_return
 
 MAY_PASS = frozenset((408, 429, 500, 502, 503, 504))
@@ -44,12 +45,22 @@ class TeacherServer:
         self.context: int | None = None
         """Most tokens in a request, if the server says."""
 
-    async def start(self) -> None:
-        """Asks for the server's model. Its adapters are left aside. Raises TeacherFailed."""
+    async def start(self, name: str | None = None, *, begun_with: str | None = None) -> None:
+        """Chooses the server's model of this name, or else its only one. Among several, a resumed run keeps the one
+        that it has `begun_with`. Raises TeacherFailed, and TeacherUnfit if that leaves no choice or several.
+        """
         listed = await self._ask("/v1/models", None)
         with self._reading("a list of models"):
-            card = [card for card in listed["data"] if not card.get("parent")][0]
-            self.name, self.context = str(card["id"]), int(card.get("max_model_len") or 0) or None
+            cards = {str(card["id"]): card for card in listed["data"]}
+            first = list(cards)[0]
+        self.name = name or (first if len(cards) == 1 else begun_with) or ""
+        if self.name not in cards:
+            fault = f"has no model {self.name}" if self.name else "has several models"
+            choices = visible(", ".join(cards))
+            raise TeacherUnfit(f"the teacher's server {fault}: set algo.teacher_name to one of {choices}")
+        with self._reading("a list of models"):
+            base = cards.get(cards[self.name].get("parent"), cards[self.name])  # an adapter has its base's context
+            self.context = int(base.get("max_model_len") or 0) or None
 
     async def tokenize(self, text: str) -> list[int]:
         """Raises TeacherFailed."""

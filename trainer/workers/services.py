@@ -244,10 +244,12 @@ async def _start_teacher(config: TrainConfig, policy: Path, stack: AsyncExitStac
     model: RayTeacher | TeacherServer
     if config.algo.teacher_model is None:
         model = TeacherServer(name, timeout_s=rollout.group_timeout_s, patience_s=rollout.start_timeout_s)
+        start = model.start(config.algo.teacher_name)
     else:
         model = RayTeacher(config, specify_teacher(config, Path(name)))
+        start = model.start()
     stack.push_async_callback(model.close)
-    await model.start()
+    await start
     return Teacher(model, Detokenizer(load_tokenizer(policy)).texts)
 
 

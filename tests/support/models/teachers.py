@@ -76,14 +76,19 @@ class MockVllm(ThreadingHTTPServer):
         self.model, self.tokenizer = AutoModelForCausalLM.from_pretrained(folder), AutoTokenizer.from_pretrained(folder)
         self.address = f"http://127.0.0.1:{self.server_port}/v1"
         self.name, self.context, self.token_shift, self.logprob_shift = "large", 1024, 0, 0.0
-        self.gives_prompt_logprobs = True
+        self.gives_prompt_logprobs, self.end, self.rows = True, "<|e|>", SHAPE["vocab_size"]
+        self.adapters: list[str] = []
+        self.asked: set[str] = set()
+        """The models that requests have named."""
         self.failures: list[int | None] = []
         """What the next requests for completions get: a status, or with 0 a closed connection. None: their answer."""
         self.scored_rows = 0
 
     def answer(self, route: str, body: dict) -> dict:
         if route == "/v1/models":
-            return {"data": [{"id": self.name, "parent": None, "max_model_len": self.context}]}
+            adapters = [{"id": name, "parent": self.name, "max_model_len": None} for name in self.adapters]
+            return {"data": [{"id": self.name, "parent": None, "max_model_len": self.context}, *adapters]}
+        self.asked.add(body["model"])
         if route == "/tokenize":
             tokens = self.tokenizer.encode(body["prompt"], add_special_tokens=body["add_special_tokens"])
             return {"tokens": [token + self.token_shift for token in tokens]}
@@ -92,7 +97,7 @@ class MockVllm(ThreadingHTTPServer):
 
     def _choose(self, prompt: list[int], body: dict) -> dict:
         if "prompt_logprobs" not in body:
-            return {"token_ids": self.tokenizer.encode(f"{GOLD}<|e|>"), "finish_reason": "stop"}
+            return {"token_ids": self.tokenizer.encode(f"{GOLD}{self.end}"), "finish_reason": "stop"}
         self.scored_rows += 1
         pairs = zip(prompt[1:], score_tokens(self.model, prompt), strict=True)
         entries = [None, *({str(token): {"logprob": value + self.logprob_shift, "rank": 1}} for token, value in pairs)]
@@ -108,6 +113,8 @@ class _Handler(BaseHTTPRequestHandler):
     def do_POST(self) -> None:
         body = json.loads(self.rfile.read(int(self.headers["Content-Length"])))
         failure = self.server.failures.pop(0) if self.server.failures and "completions" in self.path else None
+        if "completions" in self.path and max(map(max, body["prompt"])) >= self.server.rows:
+            failure = 400
         if failure is None:
             self._send(200, self.server.answer(self.path, body))
         elif failure:

@@ -22,7 +22,7 @@ def test_the_recipe_is_named_with_its_hold_out_and_its_time(capsys: pytest.Captu
     assert capsys.readouterr().err == ""
     loaded(*OWN)
     (line,) = capsys.readouterr().err.splitlines()
-    assert all(part in line for part in ("experiment=own_data was chosen", "15%", "30 minutes", "=quickstart"))
+    assert all(part in line for part in ("experiment=own_data was chosen", "15%", "30 minutes", "=grpo"))
 
 
 def test_single_values_give_way(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
@@ -41,10 +41,8 @@ def test_single_values_give_way(tmp_path: Path, capsys: pytest.CaptureFixture[st
     assert "warning" not in capsys.readouterr().err
 
 
-@pytest.mark.parametrize("setting", ["algo.trained_completions=12", "evaluation.temperature=0.5"])
-def test_the_whole_recipe_gives_way_to_a_setting_that_it_cannot_take(
-    setting: str, capsys: pytest.CaptureFixture[str]
-) -> None:
+def test_the_whole_recipe_gives_way_to_a_setting_that_it_cannot_take(capsys: pytest.CaptureFixture[str]) -> None:
+    setting = "evaluation.temperature=0.5"
     assert loaded(*OWN, setting) == loaded("experiment=quickstart", *OWN, setting)
     (line,) = capsys.readouterr().err.splitlines()
     assert line.startswith("experiment=quickstart was chosen")

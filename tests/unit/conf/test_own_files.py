@@ -74,7 +74,8 @@ def test_options_of_the_user_extend_ours(write):
     write("c/model/local.yaml", "type: pretrained\npath: my/model\n")
     write("c/algo/dapo.yaml", "defaults: [dapo]\nupdates_per_step: 2\n")
     assert loaded("--config-dir c +experiment=mine model=local algo=dapo") == loaded(
-        "learner.learning_rate=1e-6 seed=5 model=pretrained model.path=my/model algo.updates_per_step=2"
+        "experiment=quickstart learner.learning_rate=1e-6 seed=5 model=pretrained model.path=my/model "
+        "algo.updates_per_step=2"
     )
 
 

@@ -61,7 +61,8 @@ def list_changes(before: TrainConfig, after: TrainConfig) -> dict[str, object]:
         ("experiment=finer_3b_spider data.root=spider", 8e-6),
         ("experiment=finer_3b_bird data.root=bird learner.lora.rank=8 checkpoint.adapters_only=true", 8e-6),
         ("experiment=one_database data.train=questions.jsonl", 3e-5),
-        (r"data=jsonl data.train='\${a}.jsonl' model=smollm2_135m algo=dapo", 3e-5),
+        (r"data=jsonl data.train='\${a}.jsonl' model=smollm2_135m", 3e-5),
+        ("data=jsonl data.train=a.jsonl model=smollm2_135m algo=dapo", 1e-6),
     ],
 )
 def test_the_command_changes_only_the_start_and_the_rate(tmp_path: Path, settings: str, rate: float) -> None:

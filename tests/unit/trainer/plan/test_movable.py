@@ -1,4 +1,4 @@
-"""The warning of a run whose update can move few weights, from the model's files here or on a hub."""
+"""The refusal of a run whose update can move few weights, from the model's files here or on a hub."""
 
 import json
 import logging
@@ -13,11 +13,14 @@ import torch
 from safetensors.torch import save_file
 
 import trainer.plan.__main__
+import trainer.run
 from conf.events import event_of
 from conf.load import load
 from conf.schema.root import TrainConfig
+from operate.jobs.settings import KINDS, prepare
 from rollout.models.weight_sample import sample_folder
-from trainer.plan.movable import count_movable, describe_stuck_weights, warn_of_stuck_weights
+from trainer.plan.layout import PlanImpossible
+from trainer.plan.movable import check_before_download, check_movable, count_movable, describe_stuck_weights
 
 REFERENCE = ("experiment=finer_3b_spider", "data.root=spider")
 REMEDY = "learner.update_dtype=float32 learner.learning_rate=1e-6"
@@ -68,7 +71,7 @@ def test_the_sampled_share_is_what_a_first_step_of_adamw_changes(tmp_path, rate,
         (0.15, ("model.random_weights=true", "learner.learning_rate=1e-6"), REMEDY),
     ],
 )
-def test_the_warning_follows_weights_rate_and_arithmetic(tmp_path, deviation, settings, remedy):
+def test_the_verdict_follows_weights_rate_and_arithmetic(tmp_path, deviation, settings, remedy):
     save_file({MLP: draw(deviation)}, tmp_path / "model.safetensors")
     warning = describe_stuck_weights(configure(*settings), tmp_path)
     assert f"Write {remedy}" in warning if remedy else warning == ""
@@ -81,10 +84,16 @@ def test_frozen_weights_do_not_count(tmp_path):
     assert describe_stuck_weights(configure("learner.frozen=[embeddings]", "learner.frozen_layers=1"), tmp_path)
 
 
-def test_only_the_first_start_leaves_an_event(tmp_path, caplog):
+def test_a_new_run_is_refused_unless_the_user_insists_and_a_resumed_one_is_warned(tmp_path, caplog):
     write_shards(tmp_path, {MLP: draw(0.15)})
-    for is_resumed in (False, True):
-        warn_of_stuck_weights(configure(), tmp_path, is_resumed=is_resumed)
+    with pytest.raises(PlanImpossible, match=f"only 2.. % .*{REMEDY}.*plan.refuse=false"):
+        check_movable(configure(), tmp_path, is_resumed=False)
+    with pytest.raises(PlanImpossible, match=REMEDY):
+        check_before_download(configure(f"model.path={tmp_path}"))
+
+    check_before_download(configure(f"model.path={tmp_path}", "plan.refuse=false"))
+    check_movable(configure("plan.refuse=false"), tmp_path, is_resumed=False)
+    check_movable(configure(), tmp_path, is_resumed=True)
     first, second = caplog.records
     assert (event_of(first).kind, event_of(second)) == ("weights_stuck", None)
     assert REMEDY in second.getMessage()
@@ -150,11 +159,33 @@ def test_the_plan_samples_a_model_on_the_hub_without_downloading_it(hub, capsys,
         write_shards(hub.folder, tensors)
     else:
         save_file(tensors, hub.folder / "model.safetensors")
-    assert trainer.plan.__main__.main() == 0
+    assert trainer.plan.__main__.main() == 1
     said = capsys.readouterr().err
-    assert "warning: only 2." in said
+    assert "only 2." in said
     assert REMEDY in said
     assert sum(hub.sizes) < 300_000
+
+
+def test_a_training_is_refused_before_its_model_is_downloaded(hub):
+    save_file({MLP: draw(0.15)}, hub.folder / "model.safetensors")
+    with pytest.raises(PlanImpossible, match=REMEDY):
+        trainer.run.run(configure(f"run.dir={hub.folder / 'runs'}"))
+    assert sum(hub.sizes) < 300_000
+    assert not (hub.folder / "runs").exists()
+
+
+def test_a_new_job_is_refused_where_it_is_submitted(hub):
+    save_file({MLP: draw(0.15)}, hub.folder / "model.safetensors")
+    with pytest.raises(PlanImpossible, match=REMEDY):
+        prepare(KINDS["train",], REFERENCE, hub.folder)
+    for more in ("plan.refuse=false", "resume=auto"):
+        assert prepare(KINDS["train",], [*REFERENCE, more], hub.folder).name == "finer_3b_spider"
+
+
+def test_the_reference_job_starts_with_weights_of_the_usual_size(hub):
+    save_file({MLP: draw(0.03)}, hub.folder / "model.safetensors")
+    check_before_download(configure())
+    assert sum(hub.sizes) > 200_000
 
 
 def test_the_plan_goes_on_if_the_hub_gives_no_parts_of_a_file(hub, capsys):
@@ -171,6 +202,6 @@ def test_the_plan_reads_downloaded_weights_without_the_hub(hub, capsys):
     (cached / "refs").mkdir()
     (cached / "refs" / "main").write_text(snapshot.name)
     (write_shards(snapshot, {MLP: draw(0.15)}) / "config.json").write_text("{}")
-    assert trainer.plan.__main__.main() == 0
+    assert trainer.plan.__main__.main() == 1
     assert REMEDY in capsys.readouterr().err
     assert hub.sizes == []

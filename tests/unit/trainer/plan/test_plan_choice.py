@@ -266,7 +266,7 @@ def test_a_training_and_the_command_choose_the_same_for_this_machine(cards, capl
     monkeypatch.setattr(trainer.plan.__main__, "local_folder", lambda path: None)
     monkeypatch.setattr(sys, "argv", ["plan", *SPIDER.split()])
     assert trainer.plan.__main__.main() == 0
-    assert capsys.readouterr().out.startswith(said)
+    assert capsys.readouterr().out.splitlines()[2] == said
 
 
 def test_a_share_that_the_plan_cut_to_size_reaches_the_engine_as_bytes(cards, tmp_path):

@@ -17,10 +17,13 @@ from rewards.carriers import Answer
 from rewards.client import RewardClient
 from rewards.sql.executor import ExecutorPool
 from rollout.carriers import Completion, Group, Trajectory, Turn
+from rollout.tasks import load_tasks
 from tests.support.models.teachers import score_tokens, serve_teacher, write_model, write_questions
+from tests.support.prompts.byte_tokenizer import CHATML, byte_tokenizer
 from tests.support.runs.scripted_run import Scripted
 from tests.support.workers.fake_engine import prompt_at
 from tests.support.workers.local_actors import LocalActor
+from trainer.teacher.checks import check_model
 from trainer.teacher.server import TeacherServer
 from trainer.teacher.source import TeacherUnfit
 from trainer.teacher.teacher import Teacher, TeacherFailed
@@ -109,7 +112,7 @@ def test_each_turn_gets_the_probabilities_of_its_own_context(server):
 
 def test_questions_without_an_answer_and_equal_rewards_teach_through_an_outage(tmp_path, server, train):
     settings = [*write_questions(tmp_path, labelled=2, unlabelled=4), f"algo.teacher={server.address}", "resume=auto"]
-    server.failures = [None, None, None, 0, 503]  # after the probe, the validation and one batch
+    server.failures = [None] * 5 + [0, 503]  # after three probes, the validation and one batch
     student = train(*settings)
     train(*settings, "pipeline.steps=3")
 
@@ -147,7 +150,7 @@ def test_the_result_of_a_run_with_a_teacher_is_not_called_that_of_grpo(tmp_path,
 
 @pytest.mark.parametrize("failures", [[400], [503] * 99])
 def test_a_teacher_that_fails_for_good_ends_the_run_and_teaches_nothing(tmp_path, server, train, failures):
-    server.failures = [None, *failures]
+    server.failures = [None, None, None, *failures]
     settings = [
         f"algo.teacher={server.address}",
         "rollout.start_timeout_s=0.1",
@@ -165,6 +168,9 @@ def test_a_teacher_that_fails_for_good_ends_the_run_and_teaches_nothing(tmp_path
         ({"token_shift": 1}, "has other tokens than the student", True),
         ({"context": 608}, "holds 608 tokens, and must read 609", False),
         ({"gives_prompt_logprobs": False}, "does not answer with prompt_logprobs", True),
+        ({"end": "<|s|>"}, r"ends an answer with <\|s\|>, and the student with <\|e\|>", True),
+        ({"rows": 280}, "lacks the last of the 288 tokens", True),
+        ({"adapters": ["sql"]}, "has several models: set algo.teacher_name to one of large, sql", False),
         ({"failures": [404]}, "status 404", True),
         ({"logprob_shift": 30.0}, "its server returns logits", True),
     ],
@@ -193,3 +199,57 @@ def test_a_wrong_model_is_refused_before_the_run_begins(tmp_path, train):
     with pytest.raises(TeacherUnfit, match=r"of the student's family$"):  # that command needs answers
         train(*write_questions(tmp_path), f"algo.teacher={other}")
     assert not (tmp_path / "runs" / "run").exists()
+
+
+def test_the_named_adapter_of_a_server_teaches_and_the_log_begins_with_the_signals(tmp_path, server, train, capsys):
+    server.adapters = ["sql"]
+    settings = [*write_questions(tmp_path, labelled=2), f"algo.teacher={server.address}"]
+    with pytest.raises(TeacherUnfit, match="has no model sq: set algo.teacher_name to one of large, sql"):
+        train(*settings, "algo.teacher_name=sq")
+    capsys.readouterr()
+    train(*settings, "algo.teacher_name=sql")
+    assert server.asked == {"sql"}
+    assert capsys.readouterr().out.splitlines()[:2] == [
+        "trains 0.1 M of 0.1 M parameters (all weights)",
+        f"signals: GRPO (loss dapo) with the reward execution; the teacher {server.address}",
+    ]
+
+
+def test_a_resumed_run_keeps_its_model_on_a_server_that_has_got_more(tmp_path, server, train):
+    settings = [*write_questions(tmp_path), f"algo.teacher={server.address}", "resume=auto"]
+    train(*settings)
+    server.adapters = ["sql"]
+    train(*settings, "pipeline.steps=3")
+    assert (server.asked, len(read(tmp_path, "ledger"))) == ({"large"}, 3)
+
+
+def write_ending(folder, *, eos, stops, template_end, rows=288):
+    tokenizer = byte_tokenizer(CHATML.replace("<|e|>", template_end))
+    tokenizer.eos_token = eos
+    write_model(folder, seed=0, vocab_size=rows, eos_token_id=tokenizer.convert_tokens_to_ids(stops))
+    tokenizer.save_pretrained(folder)
+    return folder
+
+
+INSTRUCT = {"eos": "<|e|>", "stops": ["<|e|>", "<|s|>"], "template_end": "<|e|>"}
+BASE = {"eos": "<|s|>", "stops": ["<|s|>"], "template_end": "<|e|>"}
+ENDS_BY_TEMPLATE = {"eos": "<|s|>", "stops": ["<|s|>", "<|e|>"], "template_end": "<|e|>"}
+
+
+@pytest.mark.parametrize(
+    ("student", "teacher", "said"),
+    [
+        (BASE, INSTRUCT, r"ends an answer with <\|e\|>, and the student with <\|s\|>"),
+        (INSTRUCT, BASE, r"ends an answer with <\|s\|>, and the student with <\|e\|>"),
+        (BASE, ENDS_BY_TEMPLATE, r"ends an answer with <\|e\|>, and the student with <\|s\|>"),
+        (INSTRUCT | {"rows": 320}, INSTRUCT, "has embeddings for 288 tokens, and the student can sample 320"),
+        (INSTRUCT, INSTRUCT | {"rows": 320}, None),
+        (INSTRUCT | {"stops": ["<|e|>"]}, INSTRUCT, None),
+    ],
+)
+def test_a_teacher_must_end_as_the_student_does_and_know_all_its_tokens(tmp_path, student, teacher, said):
+    student, teacher = write_ending(tmp_path / "student", **student), write_ending(tmp_path / "large", **teacher)
+    config = load(TrainConfig, "train", [*write_questions(tmp_path), f"algo.teacher={teacher}"])
+    tasks = load_tasks(config.data, unlabelled=True)
+    with pytest.raises(TeacherUnfit, match=said) if said else contextlib.nullcontext():
+        check_model(config, str(teacher), student, tasks, is_resumed=False)

@@ -1,0 +1,2 @@
+# Only the greedy answer to each validation question.
+n: 0
