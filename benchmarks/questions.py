@@ -21,6 +21,7 @@ from conf.schema.reward import BudgetConfig
 from conf.terminal import visible
 from rewards.carriers import SqlTask
 from rewards.sql.files import instance_files, is_script
+from rollout.tasks.builder import note_databases
 from rollout.tasks.check import check_agreement
 from rollout.tasks.demo import load_demo
 from rollout.tasks.jsonl import read_split
@@ -115,6 +116,7 @@ def load_jsonl(
     if other is not None and not agents:
         raise BenchmarkError(f"{file}: question {other} has no gold query: measure it with `quorum bench agent`")
     _check_databases(loaded.tasks, files[0])
+    note_databases(loaded.tasks)
     check_agreement(loaded.tasks[:limit], budget or BudgetConfig())
     names = [task.id for task in loaded.tasks]
     places = range(len(names))
@@ -160,6 +162,7 @@ def read_published(
         for entry in chosen
     ]
     _check_databases(tasks, folder)
+    note_databases(tasks)
     return QuestionSet(
         name=name,
         questions=tuple(

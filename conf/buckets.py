@@ -9,6 +9,7 @@ import re
 from pathlib import Path
 from urllib.parse import urlsplit
 
+from conf.copies import BUCKETS, close_remote_cache
 from conf.errors import ConfigError
 from conf.passwords import NO_PASSWORD
 from conf.processes import cache_folder
@@ -42,11 +43,13 @@ def endpoint() -> str | None:
 
 def working_folder(key: str) -> Path:
     """Where trainings on this machine write what goes to `key`."""
+    close_remote_cache(BUCKETS)
     return _cache("written") / key
 
 
 def reading_folder(key: str) -> Path:
     """Where commands on this machine keep what they have read from `key`."""
+    close_remote_cache(BUCKETS)
     return _cache("read") / key
 
 
@@ -58,4 +61,4 @@ def key_of(folder: Path) -> str | None:
 
 def _cache(purpose: str) -> Path:
     server = re.sub(r"[^\w.-]", "-", urlsplit(endpoint() or "").netloc.rpartition("@")[2]) or "s3"
-    return cache_folder("buckets", purpose, server)
+    return cache_folder(BUCKETS, purpose, server)

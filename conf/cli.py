@@ -14,6 +14,7 @@ from conf.load import needed, to_yaml
 from conf.options import summaries
 from conf.own_files import CommandLine, read_command_line
 from conf.paths import absolute
+from conf.sources import guard_output
 from conf.terminal import say, tell, terminable
 
 FIRST = "quorum train experiment=quickstart"
@@ -81,7 +82,9 @@ def run_entrypoint(
                 return 0
             if training is not None:
                 return command(training.configure(line, here))
-            return command(absolute(line.load(schema, primary), here))
+            config = absolute(line.load(schema, primary), here)
+            with guard_output(config):
+                return command(config)
     except QuorumError as error:
         return tell(error)
     except Terminated as error:

@@ -11,10 +11,11 @@ import secrets
 import shutil
 import stat
 from collections.abc import Iterator, Mapping
-from contextlib import contextmanager
+from contextlib import contextmanager, nullcontext, suppress
 from pathlib import Path
 from typing import BinaryIO
 
+from conf.copies import close_tree, public_files, read_umask
 from conf.errors import QuorumError
 
 SQLITE = (b"SQLite format 3\0", b"\x37\x7f\x06\x82", b"\x37\x7f\x06\x83", b"\xd9\xd5\x05\xf9\x20\xa1\x63\xd7")
@@ -42,6 +43,16 @@ def new_file(setting: str, file: Path) -> Path:
     refuse_existing(setting, file)
     new_output(str(file.parent))
     return file
+
+
+def create_shared_file(file: Path, *, holds_copies: bool = False) -> None:
+    """Creates an empty file for SQLite unless it exists, in folders that are open to other users' commands. A file that
+    SQLite creates is never writable by the group. Raises OSError.
+    """
+    with public_files():
+        file.parent.mkdir(parents=True, exist_ok=True)
+    with nullcontext() if holds_copies else public_files(), suppress(FileExistsError):
+        file.touch(exist_ok=False)
 
 
 def refuse_existing(setting: str, *files: Path) -> None:
@@ -95,7 +106,7 @@ def replace_path(file: Path) -> Iterator[Path]:
 
 
 @contextmanager
-def replace_file(file: Path, *, sync: bool = True, mode_of: Path | None = None) -> Iterator[BinaryIO]:
+def replace_file(file: Path, *, mode_of: Path | None = None) -> Iterator[BinaryIO]:
     """`replace_path` for a stream. The file gets the permissions of `mode_of` before it has content, and its owner may
     write it.
     """
@@ -113,9 +124,19 @@ def replace_text(file: Path, text: str, *, errors: str = "strict") -> None:
 
 def move_into_place(source: Path, target: Path) -> None:
     """Renames a finished file or folder when all of it is on the disk, and waits until its new name is there too."""
+    if source.is_dir():
+        _open_weights(source)
     sync_tree(source)
     os.replace(source, target)
     sync_path(target.parent)
+
+
+def _open_weights(folder: Path) -> None:
+    """safetensors writes for the owner alone, whatever the umask, and then a team could share no model."""
+    for file in folder.rglob("*.safetensors"):
+        status = file.lstat()
+        if status.st_mode == stat.S_IFREG | 0o600 and status.st_nlink == 1 and status.st_uid == os.geteuid():
+            file.chmod(0o666 & ~read_umask())
 
 
 def sync_tree(path: Path) -> None:
@@ -162,11 +183,13 @@ def write_folder(folder: Path, *, shared: bool = False) -> Iterator[Path]:
 
 
 def publish(scratch: Path, folder: Path) -> None:
-    """Renames a finished folder to its place in a cache, readable by all users.
+    """Renames a finished folder to its place in a cache, with the permissions that the umask gives.
 
     If another process has published the same content first, its folder stays, and the caller must remove `scratch`.
     """
-    scratch.chmod(0o755)
+    umask = read_umask()
+    close_tree(scratch, umask)  # another process may have written it
+    scratch.chmod(0o777 & ~umask)
     try:
         move_into_place(scratch, folder)
     except OSError:

@@ -77,8 +77,8 @@ def relative_paths(config: BaseModel, base: Path) -> dict[str, str | tuple[str, 
     def resolve(value: str, marks: set[Kind]) -> str:
         return value if _in_bucket(value, runs) else resolve_path(value, marks, base)
 
-    before = dict(_settings(config))
-    return {name: value for name, value in _settings(change_paths(config, resolve)) if value != before[name]}
+    before = dict(walk_path_settings(config))
+    return {name: value for name, value in walk_path_settings(change_paths(config, resolve)) if value != before[name]}
 
 
 def runs_bucket(config: BaseModel) -> str | None:
@@ -88,7 +88,7 @@ def runs_bucket(config: BaseModel) -> str | None:
 
 def path_settings(config: BaseModel) -> dict[str, str]:
     """The settings that hold one path or model, by dotted name."""
-    return {name: value for name, value in _settings(config) if isinstance(value, str)}
+    return {name: value for name, value in walk_path_settings(config) if isinstance(value, str)}
 
 
 def change_paths(config: Config, change: Callable[[str, set[Kind]], str]) -> Config:
@@ -105,11 +105,12 @@ def change_paths(config: Config, change: Callable[[str, set[Kind]], str]) -> Con
     return config.model_copy(update=changes) if changes else config
 
 
-def _settings(config: BaseModel, prefix: str = "") -> Iterator[tuple[str, str | tuple[str, ...]]]:
+def walk_path_settings(config: BaseModel, prefix: str = "") -> Iterator[tuple[str, str | tuple[str, ...]]]:
+    """The dotted name and the value of each setting that holds paths or a model."""
     for name, field in type(config).model_fields.items():
         value = getattr(config, name)
         if isinstance(value, BaseModel):
-            yield from _settings(value, f"{prefix}{name}.")
+            yield from walk_path_settings(value, f"{prefix}{name}.")
         elif isinstance(value, str | tuple) and kinds(field) & _PATHS:
             yield f"{prefix}{name}", value
 

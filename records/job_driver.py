@@ -14,6 +14,7 @@ from collections.abc import Sequence
 from contextlib import suppress
 from pathlib import Path
 
+from conf.copies import JOB_LOG
 from conf.output import replace_file, sync_path
 
 LOG = "log.txt"
@@ -30,9 +31,10 @@ def run_attempt(folder: Path, command: Sequence[str]) -> int:
         return 1
     _mark(folder / BEGUN)
     log = folder.parent / LOG
+    environment = os.environ | {JOB_LOG: str(log.absolute())}
     with log.open("ab") as output, log.open("rb") as printed:
         printed.seek(0, os.SEEK_END)
-        process = subprocess.Popen(command, stdout=output, stderr=subprocess.STDOUT)
+        process = subprocess.Popen(command, stdout=output, stderr=subprocess.STDOUT, env=environment)
         # Ray sends SIGTERM to the command too, which may take its time to save a checkpoint.
         signal.signal(signal.SIGTERM, signal.SIG_IGN)
         while process.returncode is None:

@@ -15,11 +15,13 @@ from contextlib import contextmanager
 from functools import cache, partial
 from pathlib import Path
 
+from conf.copies import guard_copies, public_files
 from conf.events import report
 from conf.locks import make_lock
 from conf.notice import warn_once
 from conf.output import write_folder
 from conf.schema.learner import PretrainedModel
+from conf.sources import list_model_sources
 from conf.terminal import visible
 from records.adapter_base import find_base, read_base
 from records.carried import SOURCE
@@ -72,12 +74,12 @@ def merge_once(adapter: Path, resolve: Resolve) -> Path:
     base = find_base(adapter, resolve)
     with _reporting(adapter):
         if checkpoint and os.access(checkpoint, os.W_OK):
-            return write_once(checkpoint / MERGED, partial(_write_whole, adapter, base))
+            return write_once(checkpoint / MERGED, adapter, partial(_write_whole, adapter, base))
         with weights.open("rb") as opened:
             content = [hashlib.file_digest(opened, "sha256").hexdigest(), weights_digest(base)]
         source = str(checkpoint.absolute()) if checkpoint else None
         folder = find_cache("merged") / digest_of([*content, source, _digest_small_files(adapter, base)])
-        return write_once(folder, partial(_write_whole, adapter, base, source=source))
+        return write_once(folder, adapter, partial(_write_whole, adapter, base, source=source))
 
 
 def describe_once(adapter: Path, resolve: Resolve) -> Path:
@@ -93,7 +95,7 @@ def describe_once(adapter: Path, resolve: Resolve) -> Path:
         _copy_carried(adapter, folder)
 
     with _reporting(adapter):
-        return write_once(find_cache("described") / _digest_small_files(adapter, base), write)
+        return write_once(find_cache("described") / _digest_small_files(adapter, base), adapter, write)
 
 
 def extract_once(source: Path, *, weights: bool) -> Path:
@@ -107,22 +109,25 @@ def extract_once(source: Path, *, weights: bool) -> Path:
 
     try:
         content = [weights and weights_digest(source), _digest_small_files(source, source)]
-        return write_once(find_cache("text") / digest_of(content), write)
+        return write_once(find_cache("text") / digest_of(content), source, write)
     except OSError as error:  # vLLM can still answer with all of it
         warn_once(f"{source} is used with its part for images, and so cannot be trained ({error}): set HF_HOME")
         return source
 
 
-def write_once(folder: Path, write: Callable[[Path], None]) -> Path:
-    """Makes `folder` unless it exists, complete or not at all. A second process waits for the first. Raises OSError."""
+def write_once(folder: Path, model: Path, write: Callable[[Path], None]) -> Path:
+    """Makes `folder` from `model` unless it exists, complete or not at all. A second process waits for the first.
+    Raises OSError.
+    """
     if not folder.is_dir():
         with make_lock(folder.with_name(f".{folder.name}.lock")):
             if not folder.is_dir():
-                with write_folder(folder) as hidden:
+                with guard_copies(folder, list_model_sources(model)), write_folder(folder) as hidden:
                     write(hidden)
     return folder
 
 
+@public_files()
 def find_cache(kind: str) -> Path:
     """Raises OSError."""
     from huggingface_hub import cached_assets_path

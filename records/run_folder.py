@@ -300,12 +300,12 @@ def _lock(path: Path) -> ExitStack:
 
 
 def is_open(path: Path) -> bool:
-    """Whether a training process is writing to the folder now."""
+    """Whether a training process is writing to the folder now. It may be, if the folder is closed to this user."""
     try:
         with (path / LOCK).open("rb") as file:
             # Not filelock: readers share this lock, and may have no right to write the folder.
             fcntl.flock(file, fcntl.LOCK_SH | fcntl.LOCK_NB)
-    except BlockingIOError:
+    except (BlockingIOError, PermissionError):
         return True
     except FileNotFoundError:
         pass

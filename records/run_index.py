@@ -1,14 +1,16 @@
 """The run index: one SQLite file with one row for each run, written through sqlite-utils.
 
 Guarantees: a run has one row, however often it is resumed. Writers on several machines take turns, and each waits at
-most LOCK_S seconds. Rows contain settings, digests and results, but no data and no secrets. The index does not know
-whether a run is alive: if a driver is killed, its row still says "running".
+most LOCK_S seconds. Rows contain settings, digests and results, but no data and no secrets. An error or a prompt's text
+may quote data, so these stay in the run's folder if that is less open than the index. The index does not know whether a
+run is alive: if a driver is killed, its row still says "running".
 """
 
 import json
 import os
 import secrets
 import sqlite3
+import stat
 from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import asdict, dataclass, fields, replace
@@ -18,7 +20,8 @@ from typing import TYPE_CHECKING, Any, Literal
 
 from conf.errors import QuorumError
 from conf.migration import migrate_settings
-from conf.output import replace_text
+from conf.output import create_shared_file, replace_text
+from conf.public_data import omit_prompt_texts
 from records.project_paths import follow_copy, make_absolute, make_relative
 
 if TYPE_CHECKING:
@@ -27,6 +30,8 @@ if TYPE_CHECKING:
 LOCK_S = 30.0
 """Longest wait for another writer."""
 RUN_ID, WANDB_ID = ".run_id", ".wandb_id"
+WITHHELD = ".index_texts.json"
+"""The file of a run with the parts of its row that not all readers of the index may see."""
 Outcome = Literal["running", "finished", "stopped", "failed"]
 
 
@@ -92,10 +97,10 @@ class RunIndex:
 
     def put(self, row: RunRow) -> None:
         """Inserts the row, or replaces the row with the same id. Raises IndexUnusable."""
-        own = asdict(row)
-        own |= {name: make_relative(own[name], self.path.parent) for name in _PATHS}
-        values = {name: json.dumps(value) if name in _JSON else value for name, value in own.items()}
         with self._open(make=True) as database:
+            own = asdict(_withhold_texts(row, self.path))
+            own |= {name: make_relative(own[name], self.path.parent) for name in _PATHS}
+            values = {name: json.dumps(value) if name in _JSON else value for name, value in own.items()}
             # The upsert reads the schema first, and SQLite does not wait for the write lock after a read.
             database.conn.execute("BEGIN IMMEDIATE")
             database["runs"].upsert(values, pk="id", alter=True)  # type: ignore[union-attr]
@@ -115,7 +120,8 @@ class RunIndex:
         with self._open() as database:
             if "runs" not in database.table_names():
                 return []
-            return [_row(values, self.path.parent) for values in database["runs"].rows_where(order_by="started, id")]
+            found = database["runs"].rows_where(order_by="started, id")
+            return [_restore_texts(_row(values, self.path.parent)) for values in found]
 
     def find(self, run: str) -> RunRow:
         """The run with this id, folder or name. If several have the name, the newest. Raises IndexUnusable."""
@@ -143,7 +149,7 @@ class RunIndex:
 
         try:
             if make:
-                self.path.parent.mkdir(parents=True, exist_ok=True)
+                create_shared_file(self.path)
             connection = sqlite3.connect(self.path, timeout=LOCK_S)
             try:
                 yield Database(connection)
@@ -151,6 +157,31 @@ class RunIndex:
                 connection.close()
         except (sqlite3.Error, OSError) as error:
             raise IndexUnusable(f"the run index {self.path} cannot be used: {error}") from error
+
+
+def _withhold_texts(row: RunRow, index: Path) -> RunRow:
+    """The row as the readers of the index may see it. Raises OSError."""
+    file = Path(row.folder, WITHHELD)
+    if not os.access(row.folder, os.W_OK):
+        return row
+    if not index.stat().st_mode & ~file.parent.stat().st_mode & (stat.S_IRGRP | stat.S_IROTH):
+        file.unlink(missing_ok=True)
+        return row
+    texts = {"id": row.id, "error": row.error, "prompt": row.config.get("prompt")}
+    replace_text(file, json.dumps(texts))
+    return replace(row, error=None, config=omit_prompt_texts(row.config) if texts["prompt"] else row.config)
+
+
+def _restore_texts(row: RunRow) -> RunRow:
+    """The whole row, for a user who may read the run."""
+    try:
+        texts = json.loads(Path(row.folder, WITHHELD).read_bytes())
+    except (OSError, ValueError):
+        return row
+    if texts["id"] != row.id:
+        return row
+    prompt = migrate_settings({"prompt": texts["prompt"]}) if texts["prompt"] else {}
+    return replace(row, error=texts["error"], config=row.config | prompt)
 
 
 def _row(values: dict[str, Any], home: Path) -> RunRow:

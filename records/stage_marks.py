@@ -15,6 +15,7 @@ from pathlib import Path
 from pydantic import BaseModel
 
 from conf.buckets import key_of
+from conf.copies import public_files
 from conf.locks import make_lock
 from conf.output import replace_text
 from records.digests import digest_of
@@ -63,6 +64,7 @@ def list_folders(cache: Path, stage_hash: str) -> list[Path]:
     return list(filter(os.path.isdir, (plain, cache / f"{stage_hash}{CONTINUED}", unfinished(plain))))
 
 
+@public_files()
 def mark_stage(stage: Path, run: Path) -> None:
     """Records that `run` uses the folder `stage`, which need not exist yet. Does nothing for another kind of folder."""
     cache, stage_hash, run = stage.parent.resolve(), parse_hash(stage.name), run.resolve()

@@ -29,6 +29,7 @@ from rich.console import Console
 from rich.segment import Segment, Segments
 
 from conf.arguments import parser
+from conf.copies import guard_copies
 from conf.errors import QuorumError
 from conf.events import Lines, listening, showing_file_notes
 from conf.shipped import is_shipped
@@ -261,7 +262,9 @@ def main() -> int:
     if not arguments.db and not arguments.table:
         arguments.db = find_database(arguments.run)
     database = fetch_database(arguments.table or arguments.db)
-    with terminable(), as_df(database) if arguments.table else nullcontext(database) as arguments.db:
+    results = arguments.output or arguments.log
+    guard = guard_copies(results, filter(None, (database, arguments.questions))) if results else nullcontext()
+    with terminable(), guard, as_df(database) if arguments.table else nullcontext(database) as arguments.db:
         return _answer(arguments)
 
 

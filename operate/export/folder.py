@@ -14,9 +14,11 @@ from pathlib import Path
 
 from jinja2 import Environment, FileSystemLoader, StrictUndefined, Template
 
+from conf.copies import get_closed, guard_copies, note_sources
 from conf.errors import QuorumError
 from conf.functions import parse_function
 from conf.output import write_folder
+from conf.sources import list_model_sources
 from conf.terminal import say
 from operate.export.adapter import Adapters, find_adapters, write_adapters
 from operate.export.generation import write_generation_config
@@ -200,6 +202,7 @@ def export(run: TrainedRun, folder: Path, *, gguf: str | None = None, adapter: b
     )
     origin = find_origin(run.config)
     with write_export(folder, run.policy) as hidden:
+        note_sources([*list_model_sources(run.folder), *_list_own_data(run.config)])
         if adapters:
             write_adapters(run, adapters, hidden, folder)
         else:
@@ -217,6 +220,12 @@ def export(run: TrainedRun, folder: Path, *, gguf: str | None = None, adapter: b
     return folder
 
 
+def _list_own_data(config: RunSettings) -> list[str]:
+    """The database and the training files, beside which the feedback lies. They may be less open than the run."""
+    named = [config.saved("data.database"), config.saved("data.train")]
+    return [str(path) for paths in named if paths for path in (paths if isinstance(paths, list) else [paths])]
+
+
 def refuse_existing(folder: Path) -> None:
     if folder.exists():
         raise ExportFailed(f"{folder} exists: choose another folder")
@@ -227,11 +236,11 @@ def write_export(folder: Path, source: Path) -> Iterator[Path]:
     """Yields a hidden folder that becomes `folder` when it is complete. Raises ExportFailed."""
     refuse_existing(folder)
     try:
-        with write_folder(folder) as hidden:
+        with guard_copies(folder, list_model_sources(source)), write_folder(folder) as hidden:
             yield hidden
             for file in hidden.rglob("*"):
-                # Weights are written for their owner alone; what is exported is to be read.
-                file.chmod(0o755 if file.is_dir() else 0o644)
+                # Weights are written for their owner alone; an export is for all who may read its source.
+                file.chmod((0o755 if file.is_dir() else 0o644) & ~get_closed())
     except json.JSONDecodeError as error:
         raise ExportFailed(f"a file of {source} is damaged: {error}") from error
     except OSError as error:

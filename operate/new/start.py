@@ -6,6 +6,7 @@ from contextlib import suppress
 from dataclasses import replace
 from pathlib import Path
 
+from conf.copies import guard_copies
 from conf.errors import QuorumError
 from conf.schema.root import TrainConfig
 from conf.shipped import ANSWERING, FEW_QUESTIONS, LARGER_START, START
@@ -45,8 +46,9 @@ def start_project(
     project.check()
     progress.begin("reading the database")
     schema, existed = read_schema(project.database), project.folder.exists()
+    sources = filter(None, (project.database, questions))
     try:
-        with fill_folder(project.folder):
+        with guard_copies(project.folder, sources), fill_folder(project.folder):
             return [describe_database(project, schema), *_fill(project, questions, columns, progress)]
     finally:
         if not existed:

@@ -16,6 +16,7 @@ from urllib.parse import quote, urlsplit
 
 import httpx
 
+from conf.copies import SERVICES, close_remote_cache
 from conf.locks import make_lock
 from conf.output import move_into_place
 from conf.processes import cache_folder
@@ -40,7 +41,8 @@ class ServiceFiles:
         self.route = f"/api/runs/{run.run}"
         self.connection = ServiceConnection(run.service)
         service = urlsplit(run.service)
-        self.cache = cache_folder("services", re.sub(r"[^\w.-]", "-", f"at-{service.netloc}{service.path}"))
+        close_remote_cache(SERVICES)
+        self.cache = cache_folder(SERVICES, re.sub(r"[^\w.-]", "-", f"at-{service.netloc}{service.path}"))
         """Where this machine keeps what it has read from the service."""
 
     def files(self, folder: str = "", *, deep: bool = True) -> dict[str, Stamp]:

@@ -35,7 +35,16 @@ class Garbage:
 
 def checkpoints(run: Path) -> list[Path]:
     """A run's finished checkpoints, oldest first. Their contents are not checked."""
-    return finished_checkpoints(run / CHECKPOINTS)
+    return [] if is_closed(run) else finished_checkpoints(run / CHECKPOINTS)
+
+
+def is_closed(run: Path) -> bool:
+    """Whether the run's owner has not let this user in."""
+    try:
+        (run / CHECKPOINTS).stat()
+    except OSError as error:
+        return isinstance(error, PermissionError)
+    return False
 
 
 def best_checkpoint(run: Path) -> Path | None:

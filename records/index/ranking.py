@@ -4,11 +4,12 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from pathlib import Path
 
+from conf.errors import QuorumError
 from conf.terminal import aligned
 from records.checkpoint import step_of
 from records.files import read_rows
 from records.heldout import HELDOUT, METRICS, Evaluated, read_answers, read_evaluations
-from records.index.collect import BEST, best_checkpoint
+from records.index.collect import BEST, best_checkpoint, is_closed
 from records.run_index import RunRow
 
 
@@ -26,7 +27,7 @@ class _Score:
 
 def ranking(rows: Sequence[RunRow]) -> list[str]:
     """The lines of a table, best run first. Equal scores share a rank. Runs that were measured on different questions
-    are not ranked against each other. Raises RecordsDamaged.
+    are not ranked against each other. Raises QuorumError.
     """
     scores = [score for score in map(_score, rows) if score is not None]
     if len(scores) < 2:
@@ -46,6 +47,8 @@ def ranking(rows: Sequence[RunRow]) -> list[str]:
 def _score(row: RunRow) -> _Score | None:
     """The evaluation of the best checkpoint, or the last evaluation of a run without an evaluated checkpoint."""
     folder = Path(row.folder)
+    if is_closed(folder):
+        raise QuorumError(f"{folder} is closed to you, as its data is: its owner can open it with chmod -R")
     if (best := best_checkpoint(folder)) is not None:
         step = step_of(best)
         *_, metrics = (one for one in read_rows(folder / METRICS) if one["step"] == step and one.get(BEST) is not None)

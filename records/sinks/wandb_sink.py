@@ -19,10 +19,7 @@ from typing import TYPE_CHECKING, Any, Literal, Self
 
 from conf.errors import QuorumError, first_line
 from conf.output import replace_text
-from conf.paths import kinds
-from conf.public_data import is_public
-from conf.schema.base import Kind
-from conf.schema.rollout import PromptConfig
+from conf.public_data import is_public, omit_prompt_texts
 from conf.schema.stages import WandbConfig
 from records.files import Json, read_rows
 from records.heldout import SFT_HELDOUT, read_answers, read_evaluations
@@ -180,17 +177,6 @@ def open_wandb(config: WandbConfig, *, folder: Path, name: str, run_config: Mapp
                 "or set logging.wandb.mode=offline or disabled"
             ) from error
         return WandbSink(run, folder, opened.pop_all(), texts=texts)
-
-
-def omit_prompt_texts(run_config: Mapping[str, Any]) -> dict[str, Any]:
-    """The settings without the free texts of `prompt`, which a user wrote or a training learned from the database.
-
-    >>> omit_prompt_texts({"prompt": {"template": "finer", "system": "The offices are in Leeds."}})
-    {'prompt': {'template': 'finer'}}
-    """
-    free = {name for name, field in PromptConfig.model_fields.items() if Kind.WORD in kinds(field)}
-    prompt = {name: value for name, value in run_config.get("prompt", {}).items() if name not in free}
-    return {**run_config, "prompt": prompt}
 
 
 def _set_variables(folder: Path, opened: ExitStack) -> None:

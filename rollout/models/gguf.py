@@ -11,6 +11,7 @@ import tempfile
 from importlib.util import find_spec
 from pathlib import Path
 
+from conf.copies import public_files
 from conf.errors import one_line
 from conf.output import publish
 from conf.processes import module_command
@@ -25,6 +26,7 @@ REFUSED = 3
 """Exit code of a conversion when its last line of output says why the file cannot be used."""
 
 
+@public_files()
 def converted_folders() -> Path:
     """The folder with all converted files, next to the model hub's cache. HF_HOME moves both. Raises
     ModelFolderMissing.
@@ -64,6 +66,7 @@ def converted(file: Path) -> Path:
     return folder
 
 
+@public_files()
 def _convert(file: Path, cache: Path, folder: Path) -> None:
     try:
         scratch = Path(tempfile.mkdtemp(prefix=".converting-", dir=cache))

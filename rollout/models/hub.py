@@ -14,6 +14,7 @@ from importlib import metadata
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from conf.copies import public_files
 from conf.errors import first_line
 from conf.revisions import PINNED, choose_revision
 from rollout.errors import ModelFolderMissing
@@ -149,6 +150,7 @@ def _cached(name: str, revision: str | None, files: Patterns) -> Path | None:
     return folder
 
 
+@public_files()
 def _snapshot(name: str, revision: str | None, files: Patterns, *, local_files_only: bool = False) -> Path:
     from huggingface_hub import snapshot_download
 

@@ -4,6 +4,7 @@ import logging
 import shutil
 from pathlib import Path
 
+from conf.copies import public_files
 from conf.output import write_folder
 from rollout.errors import ModelFolderMissing
 
@@ -23,7 +24,7 @@ def shared_copy(folder: Path, runs: Path) -> Path:
         return target
     logger.info(f"copying the model to {target}, where the cluster's machines can read it")
     try:
-        with write_folder(target, shared=True) as unfinished:
+        with public_files(), write_folder(target, shared=True) as unfinished:
             # A snapshot consists of links into the cache, which are followed. The copy's modes follow the umask.
             for file in (one for one in folder.rglob("*") if not one.is_dir()):
                 copy = unfinished / file.relative_to(folder)

@@ -13,6 +13,7 @@ import shutil
 import tempfile
 from pathlib import Path
 
+from conf.copies import public_files
 from conf.output import publish
 from rollout.prompt.tokenizer import tokenizer_files
 from rollout.starter_files import SHIPPED, About, StarterUnfit, list_starter_files, read_about, starter_file
@@ -22,6 +23,7 @@ __all__ = ["SHIPPED", "About", "StarterUnfit", "apply_starter", "list_starter_fi
 logger = logging.getLogger(__name__)
 
 
+@public_files()
 def apply_starter(starter: str, base: Path, digest: str, *, name: str, carried_file: str) -> Path:
     """The folder of the model `base` with the adapters added, in float32. `digest` is that of its weights, and `name`
     what the user calls it. The first call takes some seconds. Raises StarterUnfit.
@@ -77,6 +79,7 @@ def is_applied(starter: str) -> bool:
         return False
 
 
+@public_files()
 def _locate_sum(files: list[Path]) -> Path:
     """Raises OSError."""
     from huggingface_hub import cached_assets_path

@@ -4,15 +4,18 @@ To add one, write a loader or a stream in a new file, a schema variant in conf/s
 here.
 """
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from contextlib import nullcontext
 from dataclasses import replace
 from types import MappingProxyType
 from typing import Any
 
+from conf.copies import note_sources
+from conf.public_data import GENERATED
 from conf.schema.algo import ByDatabaseSampler, DifficultySampler, SamplerConfig, UniformSampler
 from conf.schema.data import DataConfig, MixData
 from rewards.carriers import SqlTask
+from rewards.sql.scripts.rows import is_row_script
 from rollout.tasks import dialogs
 from rollout.tasks.by_database import ByDatabaseStream
 from rollout.tasks.carriers import DataError, TaskSet
@@ -56,6 +59,8 @@ def load_tasks(config: DataConfig, *, transcripts_suffice: bool = False, unlabel
     """
     with allow_unlabelled() if unlabelled else nullcontext():
         tasks = LOADERS[config.type](config)
+    if config.type not in (*GENERATED, "wtq", "mix"):  # a mix has loaded each source, and the others make theirs
+        note_databases((*tasks.sft, *tasks.train, *tasks.heldout))
     transcripts = any(task.transcript for task in tasks.sft)
     if not tasks.train and not (transcripts and transcripts_suffice):
         lacking = (
@@ -65,6 +70,12 @@ def load_tasks(config: DataConfig, *, transcripts_suffice: bool = False, unlabel
     without_sql = {task.id for task in tasks.sft if task.answer_only or task.unlabelled}
     shown = (task for task in tasks.sft if task.id not in without_sql or task.id in tasks.traces or task.transcript)
     return replace(tasks, sft=tuple(shown))
+
+
+def note_databases(tasks: Iterable[SqlTask]) -> None:
+    """Makes the command's copies follow the tasks' databases. A script in a question file follows that file."""
+    databases = {database for task in tasks for database in task.databases}
+    note_sources(database for database in databases if not is_row_script(database))
 
 
 def _uniform(config: UniformSampler, tasks: Sequence[SqlTask], seed: int, group_size: int) -> Stream:

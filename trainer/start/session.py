@@ -7,9 +7,11 @@ from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
 from pathlib import Path
 
+from conf.copies import guard_copies
 from conf.errors import QuorumError, Terminated
 from conf.events import Lines, listening
 from conf.schema.root import TrainConfig
+from conf.sources import list_sources
 from records.checkpoint import Checkpoint, CheckpointFailed, CheckpointStore
 from records.index.copies import separate_copy
 from records.index.register import open_index
@@ -85,7 +87,9 @@ class Session:
         self.memory = MemoryWatch()
         status: Status = "failed"
         cause: str | None = None
-        with listening(Lines(self.console.note), self.folder.events), use_cache(Path(config.sft.cache)):
+        cache = Path(config.sft.cache)
+        guard = guard_copies(self.folder.path, list_sources(config), caches=[cache], is_own=True)
+        with guard, listening(Lines(self.console.note), self.folder.events), use_cache(cache):
             try:
                 with self.preemption.listening(), self.opened:
                     yield

@@ -12,6 +12,7 @@ import tempfile
 from collections.abc import Callable, Iterator, Sequence
 from pathlib import Path
 
+from conf.copies import public_files
 from conf.output import publish
 from conf.schema.data import DemoEngine
 from rewards.quoting import quote_text
@@ -67,6 +68,7 @@ def _file(folder: Path, domain: Domain, instance: int, engine: DemoEngine) -> Pa
     return folder / domain.db_id / f"{domain.db_id}{suffix}{SCRIPT_SUFFIX if engine == 'postgres' else f'.{engine}'}"
 
 
+@public_files()
 def _publish(folder: Path, seed: int, engine: DemoEngine, domains: Sequence[Domain]) -> None:
     folder.parent.mkdir(parents=True, exist_ok=True)
     scratch = Path(tempfile.mkdtemp(prefix=".building-", dir=folder.parent))

@@ -12,6 +12,7 @@ from pathlib import Path
 
 import yaml
 
+from conf.copies import public_files
 from conf.errors import DataError
 from conf.output import publish
 from rewards.carriers import SqlTask
@@ -42,6 +43,7 @@ def load_practice(cache: Path) -> tuple[SqlTask, ...]:
     )
 
 
+@public_files()
 def _write_databases(folder: Path, scripts: dict[str, str]) -> None:
     try:
         folder.parent.mkdir(parents=True, exist_ok=True)

@@ -176,7 +176,10 @@ def test_the_head_runs_a_job_and_asks_for_no_other_host(tmp_path, monkeypatch):
 
 
 def test_the_local_head_listens_on_loopback(head):
-    sockets = [one for process in psutil.Process(head.pid).children(True) for one in process.net_connections("tcp")]
+    sockets = []
+    for process in psutil.Process(head.pid).children(recursive=True):
+        with contextlib.suppress(psutil.NoSuchProcess):  # a job's process is ending
+            sockets += process.net_connections("tcp")
     addresses = {one.laddr.ip.removeprefix("::ffff:") for one in sockets if one.status == psutil.CONN_LISTEN}
     assert addresses - {"::1"} == {"127.0.0.1"}
 

@@ -2,6 +2,7 @@
 
 import json
 import sqlite3
+import stat
 import subprocess
 import sys
 from contextlib import closing, suppress
@@ -80,3 +81,18 @@ def test_wandb_gets_no_stored_value(private_run):
     (sent,) = runs.glob("quickstart/wandb/offline-run-*/*.wandb")
     assert b"reward/accuracy" in sent.read_bytes()
     assert list_holders(runs / "quickstart/wandb") == []
+
+
+def test_no_copy_is_more_open_than_the_database(private_run):
+    runs, _ = private_run
+    holders = list_holders(runs)
+    assert {"samples.jsonl", "report.html", "tokenizer.json"} <= {file.name for file in holders}
+    assert [file for file in holders if file.stat().st_mode & 0o077] == []
+    (stage,) = runs.glob(".cache/sft/[!.]*")
+    assert {stat.S_IMODE(folder.stat().st_mode) for folder in (runs / "quickstart", stage)} == {0o700}
+
+
+def test_what_all_runs_share_stays_open(private_run):
+    runs, _ = private_run
+    shared = ("", ".cache", ".cache/sft", ".cache/sft/.marks", ".cache/sft/.prepared", "index.db")
+    assert [stat.S_IMODE((runs / name).stat().st_mode) for name in shared] == [0o755] * 5 + [0o644]
