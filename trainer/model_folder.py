@@ -84,7 +84,7 @@ def link_or_copy(source: str, target: str) -> None:
 
 
 def copy_tokenizer(folder: Path, source: Path) -> None:
-    """Copies the tokenizer's files of `source`."""
+    """Copies the tokenizer's files of `source`, without their permissions: a job's inputs are read-only."""
     for name in tokenizer_files(source):
         (folder / name).parent.mkdir(exist_ok=True)
-        shutil.copy2(source / name, folder / name)
+        shutil.copyfile(source / name, folder / name)

@@ -33,6 +33,7 @@ from rollout.tasks import load_tasks
 from tests.support.commands.job_service import serve_jobs
 from tests.support.models.teachers import write_model
 from trainer.command import TrainingCommand
+from trainer.model_folder import copy_model
 
 SUM = "SELECT sum(amount) FROM sales"
 BENCH = ("bench", "jsonl", "data.questions=sum.jsonl", "predictions=sum.sql", "output=scored")
@@ -276,6 +277,14 @@ def test_every_listed_input_of_a_training_arrives(served, submit):
     for file in filter(Path.is_file, folder.rglob("*")):
         assert file.read_bytes() == file.relative_to(folder).read_bytes()
     assert all(map(Path.exists, arrived))
+
+
+def test_a_checkpoint_is_not_read_only_like_the_model_that_was_sent(served, submit):
+    write_model(Path("student"), seed=0)
+    sent = Path(submit(*TRAIN, "model=pretrained", "model.path=student").model.path)
+    Path("policy").mkdir()
+    copy_model(Path("policy"), sent)
+    assert [(folder / "tokenizer.json").stat().st_mode & 0o200 for folder in (sent, Path("policy"))] == [0, 0o200]
 
 
 def test_every_benchmark_of_a_model_can_be_submitted():
