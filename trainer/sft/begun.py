@@ -5,7 +5,9 @@ trained knows the digest of its stage's weights (records/identity.py), and finds
 stage's name.
 """
 
+import hashlib
 import json
+import os
 from collections.abc import Iterator
 from dataclasses import asdict, dataclass
 from pathlib import Path
@@ -54,7 +56,7 @@ def stage_name(config: TrainConfig, tasks: TaskSet, run: Path, facts: Facts) -> 
         discard_if_torn(cache / began)
         if (cache / began).is_dir():
             return began, True
-    today = content_hash(config, tasks)
+    today = avoid_closed_stage(cache, content_hash(config, tasks))
     discard_if_torn(cache / today)
     if began is None:
         return today, False
@@ -62,6 +64,19 @@ def stage_name(config: TrainConfig, tasks: TaskSet, run: Path, facts: Facts) -> 
     if first != today and unfinished(cache / first).is_dir():
         return first + CONTINUED, False
     return today, False
+
+
+def avoid_closed_stage(cache: Path, name: str) -> str:
+    """A name of this user's own, if another user has made the stage from sources that were closed."""
+    folders = filter(os.path.isdir, (cache / name, unfinished(cache / name)))
+    try:
+        for folder in folders:
+            os.listdir(folder)
+    except PermissionError:
+        return hashlib.sha256(f"{name} {os.geteuid()}".encode()).hexdigest()[: len(name)]
+    except FileNotFoundError:  # the unfinished one has just been finished
+        pass
+    return name
 
 
 def read_begun_facts(config: TrainConfig, now: Identity) -> Facts | None:

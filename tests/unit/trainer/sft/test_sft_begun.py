@@ -10,8 +10,10 @@ from conf.load import load, to_yaml
 from conf.schema.root import TrainConfig
 from records.files import RecordsDamaged
 from records.identity import setting_facts
+from records.stage_marks import parse_hash
 from rollout.tasks import load_tasks
-from trainer.sft.begun import FILE, BegunStage, stage_name
+from tests.support.other_users import ADA, BEN, acting_as, needs_root, team_folder, umask  # noqa: F401
+from trainer.sft.begun import FILE, BegunStage, avoid_closed_stage, stage_name
 from trainer.sft.cache import content_hash, working
 
 FORMAT_1 = {
@@ -76,3 +78,14 @@ def test_a_damaged_record_is_one_sentence(config, tmp_path):
     (tmp_path / FILE).write_text("{")
     with pytest.raises(RecordsDamaged, match=r"sft_stage.json is damaged .*remove it"):
         name_for(config, tmp_path)
+
+
+@needs_root
+@pytest.mark.parametrize(("mode", "is_shared"), [(0o770, True), (0o700, False)])
+def test_a_run_trains_its_own_stage_if_that_of_another_user_is_closed(config, team_folder, mode, is_shared):  # noqa: F811
+    today = content_hash(config, load_tasks(config.data))
+    with acting_as(ADA):
+        (team_folder / today).mkdir(mode)
+    with acting_as(BEN):
+        name = avoid_closed_stage(team_folder, today)
+    assert (name == today, parse_hash(name)) == (is_shared, name)
