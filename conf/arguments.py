@@ -182,14 +182,19 @@ def _runs(to: ArgumentParser) -> None:
 
 
 JOBS = {
-    "list": "each job's run, submitter, state, resources, step and validation accuracy",
+    "list": "each job's run, submitter, state, resources, step, validation accuracy and date",
     "status": "one job",
     "logs": "what a job prints",
     "stop": "ask a job to end: it stops its actors and writes its summary",
     "resume": "submit a job that ended again, from its last checkpoint",
+    "front": "put a waiting job of the trainer service before all others",
+    "delete": "delete ended jobs of the trainer service, with their runs and the inputs that nothing else needs",
+    "disk": "the free space of the trainer service, and the size of each run",
+    "clean": "delete the failed runs, checkpoints, SFT stages and inputs that nothing on the trainer service needs",
     "serve": "run the trainer service beside Ray's head: it keeps jobs over a restart, and starts them in order",
     "shutdown": "stop the jobs of the head on this machine, then end it",
 }
+JOB_STATES = ("waiting", "starting", "running", "stopping", "succeeded", "failed", "stopped")
 
 
 def _jobs(to: ArgumentParser) -> None:
@@ -204,14 +209,20 @@ def _jobs(to: ArgumentParser) -> None:
             help="of the trainer service or of Ray, such as http://HEAD:8265 (default: $RAY_API_SERVER_ADDRESS, or the "
             "head that `quorum submit` started here)",
         )
-        if verb in ("list", "status"):
+        if verb in ("list", "status", "disk"):
             one.add_argument("--json", action="store_true", help="print JSON")
         if verb == "list":
             one.add_argument("run", nargs="?", help="list only the jobs of the run with this name")
-        if verb == "stop":
+            one.add_argument("--user", help="list only the jobs that this user has submitted")
+            one.add_argument("--state", choices=JOB_STATES, help="list only the jobs in this state")
+        if verb in ("stop", "delete"):
             one.add_argument("jobs", nargs="+", metavar="job", help="the job's id, or the name of its run")
+        if verb in ("delete", "clean"):
+            one.add_argument("--yes", action="store_true", help="delete without a question")
+            one.add_argument("--force", action="store_true", help="also delete what belongs to colleagues")
+        if verb == "stop":
             one.add_argument("--force", action="store_true", help="also stop a colleague's job by its name")
-        if verb in ("status", "logs", "resume"):
+        if verb in ("status", "logs", "resume", "front"):
             one.add_argument("job", help="the job's id, or the name of its run")
         if verb in ("logs", "resume"):
             one.add_argument("--follow", action="store_true", help="go on until the job ends")
@@ -234,6 +245,9 @@ def _submit(to: ArgumentParser) -> None:
         help="train (default), improve PROJECT, or a benchmark, such as bench spider; then its settings, name=value",
     )
     to.add_argument("--follow", action="store_true", help="show what the job prints until it ends")
+    to.add_argument(
+        "--afresh", action="store_true", help="start again under a used name; the service renames and keeps the old run"
+    )
     to.add_argument(
         "-m", "--multirun", action="store_true", help="a training job for each combination of values, written name=A,B"
     )

@@ -14,6 +14,7 @@ from quorum._jobs import bench, load_config, sft, train
 from quorum.asking import load
 from quorum.jobs import find_job, submit
 from quorum.scoring import open_scorer, reward_function
+from quorum.service import open_service
 from quorum.verl import compute_score
 
 __version__ = _version("quorum-sql")
@@ -25,6 +26,7 @@ __all__ = [
     "load",
     "load_config",
     "open_scorer",
+    "open_service",
     "reward_function",
     "sft",
     "submit",

@@ -18,27 +18,28 @@ from operate.jobs.names import find_job
 from operate.jobs.service_client import ServiceClient, connect
 from operate.jobs.submit import submit_to_service
 
-Found = tuple[str, str, str]
+Found = tuple[str, str]
 """The arguments of `Job`."""
 
 
-def submit_words(given: Sequence[str]) -> Found:
+def submit_words(given: Sequence[str], *, afresh: bool) -> Found:
     """`given` is a command line of `quorum submit`, without its options."""
     words, typed = split_words(given)
     if not typed and IMPROVE not in words:
         raise ConfigError('nothing was chosen, so nothing was submitted: the first to try is experiment="quickstart"')
     address, module, prepared = prepare_job(words, typed, None, choose_address=_choose_address)
     service = _connect(address)
-    identity = submit_to_service(service, python="python", module=module, settings=prepared)
-    return service.address, identity, service.job(identity).view.path
+    identity = submit_to_service(service, python="python", module=module, settings=prepared, afresh=afresh)
+    return service.address, identity
 
 
-def submit_config(config: TrainConfig, origin: Sequence[str]) -> Found:
+def submit_config(config: TrainConfig, origin: Sequence[str], *, afresh: bool) -> Found:
     """Submits the command line `origin`, and what differs from it. A plan leaves alone the settings that are written,
     so all of them are written only if there is no such line.
     """
     loaded = set(_write_settings(load(TrainConfig, "train", origin))) if origin else set()
-    return submit_words([*origin, *(setting for setting in _write_settings(config) if setting not in loaded)])
+    changed = [setting for setting in _write_settings(config) if setting not in loaded]
+    return submit_words([*origin, *changed], afresh=afresh)
 
 
 def _write_settings(config: TrainConfig) -> list[str]:
@@ -53,8 +54,7 @@ def _write_settings(config: TrainConfig) -> list[str]:
 def locate_job(name: str, address: str | None) -> Found:
     run = parse_run_address(name)
     service = _connect(run.service if run else _choose_address(address))
-    job = service.job(find_job(service, str(run or name)).id)
-    return service.address, job.id, job.view.path
+    return service.address, find_job(service, str(run or name)).id
 
 
 def fetch_model(run: str, folder: Path, checkpoint: str | None) -> Path:

@@ -135,16 +135,16 @@ def measure_of(benchmark: str) -> Callable[[Any], int]:
     return measure
 
 
-def submit(given: Given) -> tuple[str, str, str]:
+def submit(given: Given, afresh: bool) -> tuple[str, str]:
     """The arguments of `Job`."""
     from quorum._submitting import submit_config, submit_words
 
     if isinstance(given, TrainConfig):
-        return submit_config(_checked(given), given.origin)
-    return submit_words([*_words(given)])
+        return submit_config(_checked(given), given.origin, afresh=afresh)
+    return submit_words([*_words(given)], afresh=afresh)
 
 
-def find_job(name: str, address: str | None) -> tuple[str, str, str]:
+def find_job(name: str, address: str | None) -> tuple[str, str]:
     from quorum._submitting import locate_job
 
     return locate_job(name, address)

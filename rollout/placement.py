@@ -146,6 +146,7 @@ class Placement:
         group_id = self._group.id.hex()
         while not await self._is_whole_within(EXPLAIN_S):
             capacity, scaling = read_capacity(group_id, avoid), ask_autoscaler(group_id)
+            limit.machines_are_away = self.turn.are_machines_away()
             reason = limit.check(capacity, scaling, log.seconds)
             log.tell(reason)
             if capacity.could_hold(limit.bundles):

@@ -21,6 +21,8 @@ from rollout.waiting import WaitLog
 TURN_FOLDER = "QUORUM_TURN_FOLDER"
 """The environment variable in which the service names the folder."""
 REQUEST, REPLY = "request.json", "reply.json"
+PROTOCOL = 1
+"""It rises when a service of an earlier release can no longer serve the requests. A new field or phase is no reason."""
 POLL_S = 0.1
 SILENCE_S = 5.0
 """After so long without a reply, the log says that the job waits for the service."""
@@ -41,6 +43,9 @@ class Request:
     """Equal for jobs that fit into the same places."""
     reason: str | None = None
     """For what the job waits, in words."""
+    disk_bytes: int = 0
+    """The free space for lack of which the driver ends. The job goes on when the disk of its results has that."""
+    protocol: int = PROTOCOL
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -52,6 +57,8 @@ class Reply:
     """The job may start in what Ray has given it."""
     behind: str | None
     """The earlier job that comes first."""
+    machines_are_away: bool = False
+    """The cluster has had the machines that the job lacks, so the job waits for them without a limit."""
 
 
 def read_letter(kind: type[Letter], file: Path) -> Letter | None:
@@ -81,9 +88,18 @@ class Turn:
         """Whether the job is one of the trainer service."""
         return self._folder is not None
 
+    def are_machines_away(self) -> bool:
+        """What the service has last said of the machines that the job lacks."""
+        reply = None if self._folder is None else read_letter(Reply, self._folder / REPLY)
+        return reply is not None and reply.machines_are_away
+
     def ask_for(self, resources: Resources, shape: str) -> None:
         """From now on, later jobs wait for this one."""
         self._send(Request(phase="asking", resources=dict(resources), shape=shape))
+
+    def ask_for_disk(self, free_bytes: int) -> None:
+        """The driver is about to end, because its disk has less free space than this."""
+        self._send(Request(disk_bytes=free_bytes))
 
     def tell(self, phase: Phase, reason: str | None = None) -> None:
         if (phase, reason) != (self._request.phase, self._request.reason):

@@ -1,7 +1,7 @@
 """A job's wait for its resources: what it says in its log, and when it gives up.
 
-A wait for other jobs, or for machines that the autoscaler is starting, has no limit. A wait for machines that nobody is
-known to bring has one.
+A wait for other jobs, for machines that the autoscaler is starting, or for machines that are only away, has no limit. A
+wait for machines that nobody is known to bring has one.
 """
 
 import logging
@@ -58,6 +58,8 @@ class WaitLimit:
     bundles: Sequence[Resources]
     missing_s: float
     """Longest wait for machines that nobody is known to bring."""
+    machines_are_away: bool = False
+    """The cluster has had enough machines before."""
     _missing_since: float | None = None
     _refused_since: float | None = None
     _growing_since: float | None = None
@@ -69,8 +71,8 @@ class WaitLimit:
         at_limit = scaling is Scaling.AT_LIMIT
         # The machines of other jobs count against the autoscaler's limits, also if this job cannot use them.
         behind_others = capacity.in_use and (fits or at_limit)
-        is_refused = at_limit and not (fits or capacity.in_use or capacity.others_wait)
-        is_missing = not behind_others and scaling is not Scaling.GROWING
+        is_refused = at_limit and not (fits or capacity.in_use or capacity.others_wait or self.machines_are_away)
+        is_missing = not (behind_others or self.machines_are_away) and scaling is not Scaling.GROWING
         self._refused_since = _since(self._refused_since, now) if is_refused else None
         self._missing_since = _since(self._missing_since, now) if is_missing else None
         if self._refused_since is not None and now - self._refused_since >= VERDICT_S:

@@ -57,6 +57,10 @@ class Cluster:
             else:
                 host.start("sh", "-c", " || ".join([shlex.join(command)] * START_TRIES))
 
+    def keep_worker_running(self, host: Host, *, cpus: int) -> None:
+        """Runs the loop of docs/jobs.md, with which a worker joins each new head."""
+        host.start("sh", "-c", f"while sleep 5; do {WORKER} --num-cpus={cpus} {_STORE}; done")
+
 
 @retry(retry=retry_if_exception_type(HostFailed), stop=stop_after_attempt(START_TRIES), reraise=True)
 def _start_node(host: Host, command: Sequence[str]) -> None:

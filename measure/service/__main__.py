@@ -9,15 +9,19 @@ from typing import Any
 from conf.output import new_output, replace_text
 from conf.terminal import tell_errors
 from measure.service.crowd import measure_crowd
+from measure.service.full_disk import measure_full_disk
 from measure.service.order import measure_order
 from measure.service.restarts import measure_restarts, measure_restarts_in_grpo
 from measure.service.team import Team, open_team
+from measure.service.workers import measure_workers
 
 CHECKS: dict[str, Callable[[Team], dict[str, Any]]] = {
     "restarts": measure_restarts,
     "restarts_in_grpo": measure_restarts_in_grpo,
     "order": measure_order,
     "crowd": measure_crowd,
+    "full_disk": measure_full_disk,
+    "workers": measure_workers,
 }
 
 
@@ -29,7 +33,6 @@ def main() -> int:
     arguments = parser.parse_args()
     output = new_output(arguments.output, f"{arguments.check}.json")
     with open_team(output / arguments.check) as team:
-        team.start_head()
         text = json.dumps(CHECKS[arguments.check](team), indent=1) + "\n"
     replace_text(output / f"{arguments.check}.json", text)
     sys.stdout.write(text)

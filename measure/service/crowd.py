@@ -33,6 +33,7 @@ for _ in range({REPEATS}):
 
 
 def measure_crowd(team: Team) -> dict[str, Any]:
+    team.start_head()
     team.submit(*JOB, "run.name=holder", "pipeline.steps=100000")
     team.await_jobs(lambda jobs: jobs["holder"]["stage"] == "grpo")
     few, many = (_measure_size(team, waiting, finished) for waiting, finished in SIZES)

@@ -6,6 +6,7 @@ from measure.service.team import ADDRESS, SHORT, Team
 
 
 def measure_order(team: Team) -> dict[str, Any]:
+    team.start_head()
     training = (*SHORT, "pipeline.steps=3")
     team.submit(*training, "run.name=first")
     team.await_end()

@@ -7,7 +7,7 @@ from typing import Any
 from conf.terminal import say
 from measure.chaos.ledgers import account, read_ledger
 from measure.chaos.trial import SMALL
-from measure.service.team import Team
+from measure.service.team import Jobs, Team
 from records.checkpoint import finished_checkpoints, step_of
 from records.files import read_rows
 from records.run_folder import CHECKPOINTS, LEDGER, read_summary
@@ -33,13 +33,14 @@ def measure_restarts_in_grpo(team: Team, trials: int = 4) -> dict[str, Any]:
     moments, rows = random.Random(0), []
     for trial in range(1, trials + 1):
         runs = _submit_four(team, trial)
-        _await_checkpoint(team, runs[0], moments.randrange(1, STEPS - 10))
+        await_checkpoint(team, runs[0], moments.randrange(1, STEPS - 10))
         rows.append(_kill_once(team, runs, moments.random()))
     return {"trials": rows, "passed": sum(row["passed"] for row in rows)}
 
 
 def _run_undisturbed(team: Team) -> float:
-    """Returns its seconds."""
+    """Starts the head. Returns the job's seconds."""
+    team.start_head()
     team.submit(*JOB, f"run.name={UNDISTURBED}")
     job = team.await_end()[UNDISTURBED]
     return float(job["ended_s"] - job["started_s"])
@@ -51,7 +52,7 @@ def _submit_four(team: Team, trial: int, *settings: str) -> list[str]:
     return runs
 
 
-def _await_checkpoint(team: Team, run: str, step: int) -> None:
+def await_checkpoint(team: Team, run: str, step: int) -> None:
     folder = team.folder / "runs" / run / CHECKPOINTS
     team.await_jobs(lambda jobs: any(step_of(saved) >= step for saved in finished_checkpoints(folder)))
 
@@ -63,11 +64,7 @@ def _kill_once(team: Team, runs: list[str], delay_s: float) -> dict[str, Any]:
     team.kill_head()
     team.start_head()
     jobs = team.await_end()
-    checks = {
-        "all_succeeded": all(jobs[run]["state"] == "succeeded" for run in runs),
-        "in_order": all(runs == sorted(runs, key=lambda run: jobs[run][key]) for key in ("started_s", "ended_s")),
-        "whole_ledgers": all(_has_whole_ledger(team, run) for run in runs),
-    }
+    checks = check_jobs(team, jobs, runs, UNDISTURBED)
     row = {
         "killed_after_s": round(delay_s, 1),
         "states_at_kill": [before[run]["state"] for run in runs],
@@ -79,11 +76,20 @@ def _kill_once(team: Team, runs: list[str], delay_s: float) -> dict[str, Any]:
     return row
 
 
-def _has_whole_ledger(team: Team, run: str) -> bool:
-    """Whether it has finished, made each step once, and used the questions that an undisturbed run uses."""
+def check_jobs(team: Team, jobs: Jobs, runs: list[str], reference: str) -> dict[str, bool]:
+    """`runs` are in the order of their submission. `reference` is a run whose questions they must all have used."""
+    return {
+        "all_succeeded": all(jobs[run]["state"] == "succeeded" for run in runs),
+        "in_order": all(runs == sorted(runs, key=lambda run: jobs[run][key]) for key in ("started_s", "ended_s")),
+        "whole_ledgers": all(_has_whole_ledger(team, run, reference) for run in runs),
+    }
+
+
+def _has_whole_ledger(team: Team, run: str, reference: str) -> bool:
+    """Whether it has finished, made each step once, and used the questions that the reference has used."""
     folder = team.folder / "runs" / run
     steps = [row["step"] for row in read_rows(folder / LEDGER)]
-    undisturbed = read_ledger(team.folder / "runs" / UNDISTURBED / LEDGER)
+    undisturbed = read_ledger(team.folder / "runs" / reference / LEDGER)
     groups = account(undisturbed, read_ledger(folder / LEDGER), steps=STEPS)
     has_finished = (read_summary(folder) or {}).get("status") == "finished"
     return (

@@ -1,6 +1,7 @@
 """A head with Ray and the trainer service, and a client that shares no file with it."""
 
 import json
+import subprocess
 import time
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager, suppress
@@ -39,11 +40,24 @@ class Team:
         self.folder = self.head.home / "work" / "service"
         """The service's folder, as this machine sees it."""
 
-    def start_head(self) -> None:
+    def mount_disk(self, mib: int) -> None:
+        """Gives the service's folder a small disk of its own, which only the head has."""
+        self.head.run("mkdir", FOLDER)
+        options = f"size={mib}m,uid={self.head.user},gid={self.head.user}"
+        mount = ["mount", "--no-mtab", "-t", "tmpfs", "-o", options, "tmpfs", FOLDER]
+        if subprocess.run(["nsenter", f"--target={self.head.pid}", "--mount", "--pid", *mount]).returncode:
+            raise HostFailed(f"no disk can be mounted at {FOLDER} of the head")
+        self.folder = Path(f"/proc/{self.head.pid}/root{FOLDER}")
+
+    def start_worker(self, *, cpus: int) -> None:
+        """A second machine, which shares the service's folder. The head must have started."""
+        self._cluster.keep_worker_running(self._cluster.add("worker1", {FOLDER: str(self.folder)}), cpus=cpus)
+
+    def start_head(self, *, cpus: int = 2) -> None:
         """Starts the service before Ray, as a machine may when it boots."""
         self.head.log.write_bytes(b"")  # `start_head` waits for a line there
         service = self.head.start("quorum", "jobs", "serve", "--dir", FOLDER, "--host", "0.0.0.0")
-        self._cluster.start_head(self.head, cpus=2)
+        self._cluster.start_head(self.head, cpus=cpus)
         wait_for(self.list_jobs, service)
 
     def list_processes(self) -> list[psutil.Process]:

@@ -1,12 +1,14 @@
-"""quorum jobs: lists, follows, stops and resumes jobs on a Ray cluster, and runs the trainer service.
+"""quorum jobs: lists, follows, stops, resumes and deletes jobs on a Ray cluster, and runs the trainer service.
 
 JOB is the id of a job, or the name of a run, which means that run's newest job.
 
 Examples:
   quorum jobs list
-  quorum jobs list --json
+  quorum jobs list --user NAME --state failed --json
   quorum jobs logs JOB --follow
   quorum jobs resume JOB
+  quorum jobs delete JOB
+  quorum jobs clean
   quorum jobs serve --dir FOLDER
 """
 
@@ -16,6 +18,7 @@ import os
 import shutil
 import sys
 from collections.abc import Callable, Sequence
+from functools import partial
 from pathlib import Path
 
 from conf.arguments import parser
@@ -25,6 +28,7 @@ from conf.terminal import coloured, say, tell_errors, visible
 from conf.web.cluster_token import ADDRESS_VARIABLE
 from operate.jobs.client import ARGUMENTS, FOLDER, JobInfo, JobsClient, JobsUnavailable
 from operate.jobs.head import running_head
+from operate.jobs.housekeeping import clean_up, delete_jobs, move_to_front, show_disk
 from operate.jobs.listing import format_for_pipe, format_for_terminal, format_status
 from operate.jobs.names import find_job, is_colleagues, select_jobs
 from operate.jobs.overview import inspect_jobs
@@ -50,14 +54,17 @@ def _client(address: str | None) -> Client:
 def _list(arguments: argparse.Namespace) -> int:
     client = _client(arguments.address)
     jobs = select_jobs(client, arguments.run) if arguments.run else client.jobs()
+    jobs = [job for job in jobs if arguments.user in (None, job.submitter)]
+    overviews = inspect_jobs(client, jobs, with_progress=arguments.json or sys.stdout.isatty())
+    overviews = [overview for overview in overviews if arguments.state in (None, overview.state)]
     if arguments.json:
-        _write_json([overview.as_json() for overview in inspect_jobs(client, jobs)])
-    elif not jobs:
+        _write_json([overview.as_json() for overview in overviews])
+    elif not overviews:
         _write_lines(["no jobs"])
     elif sys.stdout.isatty():
-        _write_lines(format_for_terminal(inspect_jobs(client, jobs), shutil.get_terminal_size().columns))
+        _write_lines(format_for_terminal(overviews, shutil.get_terminal_size().columns))
     else:
-        _write_lines(format_for_pipe(inspect_jobs(client, jobs, with_progress=False)))
+        _write_lines(format_for_pipe(overviews))
     return 0
 
 
@@ -76,7 +83,8 @@ def _logs(arguments: argparse.Namespace) -> int:
     job = find_job(client, arguments.job)
     if arguments.follow:
         return _follow(client, job.id)
-    sys.stdout.write(coloured(client.logs(job.id)))
+    parts = client.stream_log(job.id) if isinstance(client, ServiceClient) else [client.logs(job.id)]
+    sys.stdout.writelines(map(coloured, parts))
     return 0
 
 
@@ -140,6 +148,13 @@ def resubmit(client: JobsClient, job: JobInfo) -> str:
     )
 
 
+def _keep_house(verb: Callable[[ServiceClient, argparse.Namespace], int], arguments: argparse.Namespace) -> int:
+    client = _client(arguments.address)
+    if not isinstance(client, ServiceClient):
+        raise QuorumError(f"`quorum jobs {arguments.verb}` needs the trainer service, but {client.address} is Ray")
+    return verb(client, arguments)
+
+
 def _serve(arguments: argparse.Namespace) -> int:
     from operate.jobs.service.server import serve
 
@@ -179,6 +194,10 @@ VERBS: dict[str, Callable[[argparse.Namespace], int]] = {
     "logs": _logs,
     "stop": _stop,
     "resume": _resume,
+    "front": partial(_keep_house, move_to_front),
+    "delete": partial(_keep_house, delete_jobs),
+    "disk": partial(_keep_house, show_disk),
+    "clean": partial(_keep_house, clean_up),
     "serve": _serve,
     "shutdown": _shutdown,
 }

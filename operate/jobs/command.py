@@ -96,8 +96,8 @@ def prepare_job(
 
 def _submit_one(arguments: argparse.Namespace, words: Sequence[str], typed: Sequence[str]) -> int:
     address, module, settings = prepare_job(words, typed, arguments.base)
-    client = connect(address or _local(settings.cpus))
-    identity = _send(client, _choose_python(arguments, address), module, settings)
+    client = _connect(arguments, address, settings.cpus)
+    identity = _send(client, _choose_python(arguments, address), module, settings, afresh=arguments.afresh)
     _write_id(identity)
     results = _find_address(client, identity) or settings.folder
     say(f"results: {results}; watch with: {_write_jobs_command(address, 'logs', identity, '--follow')}")
@@ -115,8 +115,8 @@ def _submit_sweep(arguments: argparse.Namespace, words: Sequence[str], typed: Se
         prepare_sweep,
     )
 
-    address, sweep = prepare_sweep(typed, arguments.base)
-    client = connect(address or _local(max(job.settings.cpus for job in sweep)))
+    address, sweep = prepare_sweep(typed, arguments.base, afresh=arguments.afresh)
+    client = _connect(arguments, address, max(job.settings.cpus for job in sweep))
     python = _choose_python(arguments, address)
     ids = find_submitted(sweep, client.jobs())
     if isinstance(client, JobsClient):  # the service starts only a few drivers at a time
@@ -125,7 +125,7 @@ def _submit_sweep(arguments: argparse.Namespace, words: Sequence[str], typed: Se
         name = job.settings.name
         if name not in ids:
             try:
-                ids[name] = _send(client, python, TRAINING.module, job.settings)
+                ids[name] = _send(client, python, TRAINING.module, job.settings, afresh=arguments.afresh)
             except SubmitFailed as error:
                 done = f"{len(ids)} of {len(sweep)} runs have a job, and resume=auto submits the others"
                 raise SubmitFailed(f"{error}; {done}") from error
@@ -143,6 +143,13 @@ def _submit_sweep(arguments: argparse.Namespace, words: Sequence[str], typed: Se
     return 0
 
 
+def _connect(arguments: argparse.Namespace, address: str | None, cpus: int) -> Client:
+    client = None if address is None else connect(address)
+    if arguments.afresh and not isinstance(client, ServiceClient):
+        raise ConfigError("--afresh needs the trainer service: without it, move the old run, or choose another name")
+    return client or connect(_local(cpus))
+
+
 def _find_address(client: Client, identity: str) -> str | None:
     """The address of a job's run on the service. A run in a bucket is better reached there."""
     if not isinstance(client, ServiceClient):
@@ -155,9 +162,9 @@ def _choose_python(arguments: argparse.Namespace, address: str | None) -> str:
     return arguments.python or ("python" if address else sys.executable)
 
 
-def _send(client: Client, python: str, module: str, settings: JobSettings) -> str:
+def _send(client: Client, python: str, module: str, settings: JobSettings, *, afresh: bool) -> str:
     if isinstance(client, ServiceClient):
-        return submit_to_service(client, python=python, module=module, settings=settings)
+        return submit_to_service(client, python=python, module=module, settings=settings, afresh=afresh)
     return submit(
         client.address,
         python=python,

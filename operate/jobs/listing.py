@@ -7,27 +7,28 @@ from collections.abc import Sequence
 from rich.cells import cell_len
 
 from conf.terminal import aligned, visible
-from operate.jobs.client import CODE, FOLDER, JobInfo
+from operate.jobs.client import CODE, FOLDER
 from operate.jobs.overview import JobOverview
 from operate.jobs.progress import Progress
 from rollout.reservations import WAITING, describe_resources
 
-HEADER = ("run", "submitter", "state", "resources", "step", "accuracy", "time", "id")
+HEADER = ("run", "submitter", "state", "resources", "step", "accuracy", "time", "date", "id")
 _NUMBERS = (4, 5, 6)
-_LAST_COLUMNS = ("id", "time", "accuracy")
+_LAST_COLUMNS = ("id", "date", "time", "accuracy")
 """With which column the table may end, the widest table first."""
 _IN_LINE = f"{WAITING}its turn"
 """The job's place in the table says as much."""
 
 
 def format_for_pipe(overviews: Sequence[JobOverview]) -> list[str]:
-    """For each job its id, Ray's status, its time, its results, what it waits for, and its place in the queue."""
+    """For each job its id, Ray's status, its time, its results, what it waits for, its place, and its date."""
     rows = []
     for overview in overviews:
         job = overview.job
         results = job.metadata.get(FOLDER, job.entrypoint)
         place = "" if overview.place is None else f"place {overview.place}"
-        rows.append((job.id, job.status, _format_time(job), results, overview.waiting or "", place))
+        date = _format_date(overview, "%Y-%m-%dT%H:%M") or ""
+        rows.append((job.id, job.status, _format_time(overview), results, overview.waiting or "", place, date))
     return aligned(rows, right=[2])
 
 
@@ -52,7 +53,7 @@ def format_status(overview: JobOverview) -> list[str]:
         "queue": overview.waiting,
         "status": job.status,
         "message": job.message,
-        "time": _format_time(job),
+        "time": _format_time(overview),
         "results": job.metadata.get(FOLDER),
         "address": overview.served.address if overview.served else None,
         "code": job.metadata.get(CODE),
@@ -62,6 +63,8 @@ def format_status(overview: JobOverview) -> list[str]:
         "holds": None if overview.waiting else _format_resources(overview),
         "step": _format_step(overview.progress),
         "accuracy": _format_accuracy(overview.progress),
+        "date": _format_date(overview, "%Y-%m-%d %H:%M"),
+        "later": _describe_later_job(overview),
     }
     return [f"{name:<8} {visible(value)}" for name, value in facts.items() if value]
 
@@ -93,7 +96,8 @@ def _format_row(overview: JobOverview) -> list[str]:
         _format_resources(overview),
         _format_step(overview.progress),
         _format_accuracy(overview.progress),
-        _format_time(job),
+        _format_time(overview),
+        _format_date(overview, "%m-%d"),
         job.id,
     )
     return [cell or "-" for cell in cells]
@@ -115,8 +119,19 @@ def _format_accuracy(progress: Progress) -> str | None:
     return None if accuracy is None else f"{100 * accuracy:.1f} %"
 
 
-def _format_time(job: JobInfo) -> str:
-    if job.started_s is None:
+def _describe_later_job(overview: JobOverview) -> str | None:
+    view = overview.served.view if overview.served else None
+    if view is None or view.later_job is None:
+        return None
+    return f"{view.later_job} has {'taken the name of' if view.records == 'own' else view.records} its run"
+
+
+def _format_date(overview: JobOverview, form: str) -> str | None:
+    return None if overview.submitted_s is None else time.strftime(form, time.localtime(overview.submitted_s))
+
+
+def _format_time(overview: JobOverview) -> str:
+    if overview.time_s is None:
         return "-"
-    seconds = max(0, int((job.ended_s or time.time()) - job.started_s))  # the head's clock may be ahead
+    seconds = int(overview.time_s)
     return f"{seconds // 3600}:{seconds // 60 % 60:02}:{seconds % 60:02}"

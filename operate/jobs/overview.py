@@ -3,6 +3,7 @@
 If the cluster does not tell one of these, stderr says so, and the jobs are still listed.
 """
 
+import time
 from collections.abc import Sequence
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import asdict, dataclass
@@ -37,6 +38,20 @@ class JobOverview:
         return self.served.view.place if self.served else None
 
     @property
+    def submitted_s(self) -> float | None:
+        return self.served.view.submitted_s if self.served else self.job.started_s
+
+    @property
+    def time_s(self) -> float | None:
+        """The seconds for which it has run. The service leaves out the pauses."""
+        job = self.job
+        if self.served and self.served.view.time_s is not None:
+            return self.served.view.time_s
+        if job.started_s is None:
+            return None
+        return max(0.0, (job.ended_s or time.time()) - job.started_s)  # the head's clock may be ahead
+
+    @property
     def state(self) -> str:
         """Ray's status in lower case, or "waiting": for Ray, a job runs as soon as its driver does."""
         if self.served:
@@ -63,6 +78,8 @@ class JobOverview:
             "place": self.place,
             "address": self.served.address if self.served else None,
             "stopped_by": self.served.view.stopped_by if self.served else None,
+            "submitted_s": self.submitted_s,
+            "later_job": self.served.view.later_job if self.served else None,
         }
 
 

@@ -1,4 +1,4 @@
-"""Reads how far a job is from its log, because the machine that asks may not see the run's folder.
+"""How far a job is. For a job that went straight to Ray, only its log can tell the machine that asks.
 
 The lines are those of records/sinks/console.py, trainer/sft/task.py and trainer/run.py. A job with
 logging.progress=off prints none of them. A benchmark's score is a line of benchmarks/scores.py.
@@ -15,7 +15,7 @@ _SCORE = re.compile(r"score: (\d+\.\d+) % \(\w+\)")
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class Progress:
-    """Each field is None until the job has printed it."""
+    """Each field is None until the job has reached it."""
 
     stage: Literal["sft", "grpo"] | None = None
     step: int | None = None

@@ -2,7 +2,6 @@
 
 import os
 import re
-import secrets
 from collections.abc import Iterator
 from dataclasses import dataclass
 
@@ -11,7 +10,8 @@ from pydantic import ValidationError
 from conf.errors import ConfigError, QuorumError
 from conf.notice import warn_once
 from conf.terminal import say, visible
-from conf.web.cluster_token import ADDRESS_VARIABLE, name_submitter
+from conf.web.cluster_token import ADDRESS_VARIABLE
+from conf.web.housekeeping import write_order
 from conf.web.run_address import NAME, RunAddress
 from conf.web.service_connection import (
     SILENCE_S,
@@ -25,6 +25,8 @@ from conf.web.service_connection import (
 from operate.jobs.client import CODE, FOLDER, RUN, SUBMITTER, JobInfo, JobsClient, JobUnknown, check_address
 from operate.jobs.service.messages import About, JobList, JobView, LogPart, Order, Submission
 
+LONG_PART = 2**17
+"""After a part of a log with more characters, more is likely to be there."""
 LAY_OUT_S = 1800.0
 """Longest wait for the service to put a job's files on its disk, seconds."""
 
@@ -63,8 +65,12 @@ class ServiceClient:
                 raise
             raise unknown from error
 
-    def logs(self, identity: str) -> str:
-        return self.connection.read_text(f"{_route(identity)}/log")
+    def stream_log(self, identity: str) -> Iterator[str]:
+        """Yields the job's output so far, in parts."""
+        position = 0
+        while (part := self._read_log(identity, position)).text:
+            position = part.position
+            yield part.text
 
     def follow(self, identity: str) -> Iterator[str]:
         """Yields the output of the job until it has ended, also over a restart of the head."""
@@ -77,9 +83,12 @@ class ServiceClient:
             if view.status == "PENDING" and (view.place, view.waiting) != told:  # it has no driver to say so
                 say(f"place {view.place} in the queue: {view.waiting}")
                 told = view.place, view.waiting
-            position = part.position
             if part.text:
                 yield part.text
+            while len(part.text) > LONG_PART and not part.complete:  # a long log must not wait for each poll
+                part = self._read_log(identity, part.position)
+                yield part.text
+            position = part.position
             if part.complete:
                 return
 
@@ -94,7 +103,10 @@ class ServiceClient:
         self._ask("POST", f"{_route(identity)}/resume", _write_order())
 
     def submit(self, identity: str, submission: Submission) -> ServedJob:
-        return self._ask("PUT", _route(identity), submission)
+        job = self._ask("PUT", _route(identity), submission)
+        if job.view.notice:
+            say(job.view.notice)
+        return job
 
     def locate_run(self, run: RunAddress) -> str:
         """The run's folder on the head. Raises ConfigError."""
@@ -182,4 +194,4 @@ def _route(identity: str) -> str:
 
 
 def _write_order() -> Order:
-    return Order(by=name_submitter(), request=secrets.token_hex(8))
+    return Order(**write_order())

@@ -150,7 +150,9 @@ def submit(
             raise SubmitFailed(f"{address} did not take the job: {error}") from error
 
 
-def submit_to_service(service: ServiceClient, *, python: str, module: str, settings: JobSettings) -> str:
+def submit_to_service(
+    service: ServiceClient, *, python: str, module: str, settings: JobSettings, afresh: bool = False
+) -> str:
     """Returns the job's id when the service has recorded it. Raises SubmitFailed, PackageTooLarge."""
     from operate.jobs.uploader import Uploader  # slow to import
 
@@ -173,6 +175,7 @@ def submit_to_service(service: ServiceClient, *, python: str, module: str, setti
                 service=service.address,
                 after=settings.after,
                 reserves=settings.reserves,
+                afresh=afresh,
             )
             return service.submit(identity, submission).id
         except ValidationError as error:

@@ -31,8 +31,10 @@ class SweepJob:
     config: TrainConfig
 
 
-def prepare_sweep(typed: Sequence[str], base: Path | None) -> tuple[str | None, list[SweepJob]]:
-    """The address of the cluster, and the jobs. Raises QuorumError."""
+def prepare_sweep(
+    typed: Sequence[str], base: Path | None, *, afresh: bool = False
+) -> tuple[str | None, list[SweepJob]]:
+    """The address of the cluster, and the jobs. With `afresh`, their folders may hold runs. Raises QuorumError."""
     found = combinations(typed)
     addresses, lines = set(), []
     for combination in found:
@@ -47,7 +49,8 @@ def prepare_sweep(typed: Sequence[str], base: Path | None) -> tuple[str | None, 
         overrides = [setting for setting in line.settings if setting != ON_CLUSTER]
         settings = prepare(TRAINING, overrides, choose_base(base, address), address)
         jobs.append(SweepJob(settings=settings, config=load(TrainConfig, TRAINING.primary, settings.arguments)))
-    check_sweep([job.config for job in jobs])
+    if not afresh:
+        check_sweep([job.config for job in jobs])
     return address, jobs
 
 

@@ -6,6 +6,7 @@ A waiting job has no run folder yet and a benchmark never has one, so neither ma
 import sqlite3
 from collections.abc import Iterable
 from contextlib import closing
+from functools import lru_cache
 from pathlib import Path
 
 from conf.errors import QuorumError, first_line
@@ -14,6 +15,8 @@ from conf.paths import MODELS, split_checkpoint
 JOBS = "jobs.db"
 OWN_FILES = ".service"
 """Both lie in the folder of a trainer service. operate/jobs/service/store.py writes the first."""
+_NAMING_MODELS = (*MODELS, "answered_by", "models")
+"""The last is the list of `quorum bench head_to_head`."""
 _ARGUMENTS = """
     SELECT argument.value
     FROM jobs, json_each(record, '$.submission.arguments') AS argument
@@ -28,15 +31,23 @@ def list_job_models(index: Path) -> list[Path]:
     service = next((folder for folder in index.resolve().parents if (folder / OWN_FILES).is_dir()), None)
     if service is None or not (service / JOBS).exists():
         return []
+    return [folder.resolve() for folder, _ in list_named_models(_read_arguments(service / JOBS))]
+
+
+def list_named_models(arguments: Iterable[str]) -> list[tuple[Path, str | None]]:
+    """The models in a command line, each as its folder and the checkpoint after its @."""
+    settings = [argument for argument in arguments if argument.lstrip("+").partition("=")[0] in _NAMING_MODELS]
+    values = [value for setting in settings for value in _read_values(setting)]
+    return [split_checkpoint(Path(value.removeprefix("folder:"))) for value in values]
+
+
+@lru_cache(maxsize=4096)
+def _read_values(argument: str) -> tuple[str, ...]:
     from conf.compose import parse_override  # Hydra is slow to import
 
-    models = []
-    for argument in _read_arguments(service / JOBS):
-        setting = parse_override(argument)
-        if setting is not None and setting.key_or_group in MODELS:
-            folder, _ = split_checkpoint(Path(str(setting.value())))
-            models.append(folder.resolve())
-    return models
+    setting = parse_override(argument)
+    value = [] if setting is None else setting.value()
+    return tuple(map(str, value if isinstance(value, list) else [value]))
 
 
 def is_job_model(folder: Path, models: Iterable[Path]) -> bool:

@@ -62,8 +62,12 @@ def _card(label: str, score: Score, before: Score | None = None, note: str = "")
     return replace(card, change=f"{points:+.1f} points", trend=trend_of(gain), certainty=describe_gain(gain))
 
 
-def _stage_card(label: str, scores: Sequence[Score], kept: Score, before: Score | None, what: str) -> ModelCard | None:
-    """None before the stage has evaluated a step of its own. `what` names the model before the stage."""
+def _stage_card(
+    label: str, scores: Sequence[Score], kept: Score, before: Score | None, what: str, choices: int
+) -> ModelCard | None:
+    """None before the stage has evaluated a step of its own. `what` names the model before the stage, and `kept` was
+    chosen among `choices` of the scores.
+    """
     later = [one for one in scores if one.step]
     if not later:
         return None
@@ -71,20 +75,20 @@ def _stage_card(label: str, scores: Sequence[Score], kept: Score, before: Score 
     if not kept.step:
         note = f"Not kept: its best step, {best.step}, does not beat {what}, which stays."
         return replace(_card(label, best, before, note), kept=False)
-    chosen = len(later) > 1 and kept.accuracy == best.accuracy
-    among = f", the best of {len(scores)} evaluations" if chosen else ""
+    chosen = len(later) > 1 and choices > 1 and kept.accuracy == best.accuracy
+    among = f", the best of {choices} evaluations" if chosen else ""
     return _card(label, kept, before, f"Step {kept.step}{among}.")
 
 
-def model_cards(course: Course, imitation: str = "") -> tuple[ModelCard, ...]:
+def model_cards(course: Course, choices: int, imitation: str = "") -> tuple[ModelCard, ...]:
     """A card for each model that was evaluated. Each is compared with the model from which its stage started.
 
-    `imitation` is a sentence for the card of GRPO.
+    GRPO's model was chosen among `choices` evaluations, and `imitation` is a sentence for its card.
     """
     base, start = course.base, course.before_grpo
     cards = [_card("Base model", base) if base else None]
     if course.sft_kept is not None:
-        cards.append(_stage_card("SFT", course.sft, course.sft_kept, base, "the base model"))
+        cards.append(_stage_card("SFT", course.sft, course.sft_kept, base, "the base model", len(course.sft)))
     elif course.tuned and start is not None:
         cards.append(_card("SFT", start, note="The model before it was not evaluated."))
     if course.grpo_kept is not None:
@@ -93,7 +97,7 @@ def model_cards(course: Course, imitation: str = "") -> tuple[ModelCard, ...]:
         if has_changed:
             start = None
         method = course.grpo_kept.stage
-        card = _stage_card(capitalise(method), scores, course.grpo_kept, start, f"the model before {method}")
+        card = _stage_card(capitalise(method), scores, course.grpo_kept, start, f"the model before {method}", choices)
         if card and has_changed:
             card = replace(card, note=f"{card.note} Not comparable with the start: other questions or settings.")
         if card and start and course.sft_kept and start.accuracy != course.sft_kept.accuracy:

@@ -95,14 +95,20 @@ def _advise_flat(settings: Settings) -> str:
     )
 
 
-def describe_optimism(run: Path, rows: Rows, settings: Settings) -> str:
-    """Returns a warning if the run's folder stands for the best of several evaluated policies, and otherwise ''."""
+def count_choices(run: Path, rows: Rows, settings: Settings) -> int:
+    """The evaluated policies among which the run's model was chosen. Without checkpoint.best, only saved ones count."""
     steps = {row["step"] for row in select_comparable(rows)}
     if not settings.get("checkpoint.best"):
         steps &= set(map(step_of, checkpoints(run)))
-    if len(steps) < 2:
+    return len(steps)
+
+
+def describe_optimism(run: Path, rows: Rows, settings: Settings) -> str:
+    """Returns a warning if the run's folder stands for the best of several evaluated policies, and otherwise ''."""
+    choices = count_choices(run, rows, settings)
+    if choices < 2:
         return ""
-    chosen = f"The run's model was chosen among {len(steps)} on the validation set, so its score there is optimistic."
+    chosen = f"The run's model was chosen among {choices} on the validation set, so its score there is optimistic."
     if str(settings.get("data.heldout_file")).endswith(DEV_FILE) and not settings.get("data.heldout_databases"):
         return f"{chosen} That set is the benchmark's dev set: report the score of the last checkpoint (RUN@last)."
     return chosen

@@ -20,7 +20,7 @@ from records.report.chart import Drawn
 from records.report.course import Course, kept_in_sft, scores_of, split_scores
 from records.report.curves import Section, merged, sections, sft_section
 from records.report.headline import StageShare, costs, results, stage_shares, with_lookup
-from records.report.health import Health, describe_optimism, judge_health
+from records.report.health import Health, count_choices, describe_optimism, judge_health
 from records.report.imitation import describe_imitation
 from records.report.learning_curve import learning_charts
 from records.report.page import Tile, picture, render
@@ -197,7 +197,9 @@ def view_of(path: Path, rows: list[Json], events: list[Json], samples: SampleBro
         facts=_facts(config, sft_alone=in_sft),
         states=tuple(read_states(path).items()) if status == "running" else (),
         accuracy=accuracy_chart(course),
-        models=model_cards(course, describe_imitation(path, grpo_rows, course)),
+        models=model_cards(
+            course, count_choices(path, grpo_rows, settings), describe_imitation(path, grpo_rows, course)
+        ),
         answers=answers_over_time(course),
         results=(
             *with_lookup(weighed),

@@ -1,9 +1,16 @@
 """Asks the machines of a cluster for their GPUs, so that the plan of a run is made for them."""
 
+import json
 import logging
 from collections.abc import Collection
+from pathlib import Path
 
+from pydantic import PositiveFloat, TypeAdapter, ValidationError
+
+from conf.errors import first_line
+from conf.output import replace_text
 from conf.schema.root import TrainConfig
+from records.files import RecordsDamaged, RecordsNotWritten
 from rewards.ray_nodes import ask_nodes
 from rollout.cluster import local_ray
 from trainer.plan.cards import assume_card
@@ -13,6 +20,8 @@ from trainer.plan.machine import host_memory
 
 logger = logging.getLogger(__name__)
 
+DEVICES = "devices.json"
+"""In a run's folder: the memory of the GPUs and machines for which it was last planned."""
 _SAME_CARD = 0.9
 """A driver shows at least this share of a card's nominal memory."""
 _ALL_DEVICES = {"env_vars": {"RAY_EXPERIMENTAL_NOSET_CUDA_VISIBLE_DEVICES": "1"}}
@@ -21,20 +30,26 @@ _ALL_DEVICES = {"env_vars": {"RAY_EXPERIMENTAL_NOSET_CUDA_VISIBLE_DEVICES": "1"}
 
 def with_cluster_devices(config: TrainConfig) -> TrainConfig:
     """The configuration with the memory of the smallest GPU of its cluster, and of the smallest machine that has one.
-    It is unchanged without a cluster, and on CPUs. Raises RayUnavailable.
+    A resumed run that sees no GPU keeps the sizes that it had. The configuration is unchanged without a cluster, and on
+    CPUs. Raises QuorumError.
     """
     if config.cluster.accelerator != "gpu" or config.cluster.address is None:
         return config
     with local_ray(config.cluster):
         sizes = ask_for_memory()
-    if not sizes:
+    file, source = Path(config.run.dir, config.run.name, DEVICES), "the cluster's machines"
+    if sizes:
+        _write_sizes(file, sizes)
+    elif config.resume == "auto" and file.is_file():
+        sizes, source = _read_sizes(file), "the machines that the run had"
+    else:
         gib = config.plan.gpu_memory_gib
         logger.info(
             f"plan: no machine of the cluster names the memory of a GPU now, so plan.gpu_memory_gib={gib:g} is assumed,"
             f" a card like the {assume_card(gib).name}; set it to the size of the workers' GPUs"
         )
         return config
-    logger.info(f"plan: from the cluster's machines: {' '.join(f'plan.{n}={size:g}' for n, size in sizes.items())}")
+    logger.info(f"plan: from {source}: {' '.join(f'plan.{n}={size:g}' for n, size in sizes.items())}")
     return config.model_copy(update={"plan": config.plan.model_copy(update=sizes)})
 
 
@@ -64,6 +79,21 @@ def ask_for_memory(among: Collection[str] | None = None) -> dict[str, float]:
         return {}
     least = {"gpu_memory_gib": min(devices), "node_memory_gib": min(host for _, host in answers)}
     return {name: round(size / GIB, 1) for name, size in least.items()}
+
+
+def _write_sizes(file: Path, sizes: dict[str, float]) -> None:
+    try:
+        file.parent.mkdir(parents=True, exist_ok=True)
+        replace_text(file, json.dumps(sizes) + "\n")
+    except OSError as error:
+        raise RecordsNotWritten(f"{file} cannot be written: {error.strerror}") from error
+
+
+def _read_sizes(file: Path) -> dict[str, float]:
+    try:
+        return TypeAdapter(dict[str, PositiveFloat]).validate_json(file.read_bytes())
+    except (OSError, ValidationError) as error:
+        raise RecordsDamaged(f"{file} is damaged ({first_line(error, otherwise='')}): remove it") from error
 
 
 def _memory() -> tuple[list[float | None], int]:

@@ -1,12 +1,14 @@
 """How many checkpoints of a run are on the disk at one time, and whether there is room for them."""
 
 import logging
+import math
 import shutil
 from pathlib import Path
 
 from conf.schema.root import TrainConfig
 from records.checkpoint import finished_checkpoints, step_of
 from records.run_folder import CHECKPOINTS
+from rollout.turns import Turn
 from trainer.evaluation.schedule import count_evaluations
 from trainer.plan.layout import GIB, PlanImpossible
 
@@ -50,6 +52,8 @@ def check_disk(config: TrainConfig, each: float, *, warns: bool = True) -> None:
     count = max(1, count_checkpoints(config, spared=int(outlasts)) - present)
     found = f"a checkpoint takes {each / GIB:.1f} GiB, and run.dir={config.run.dir} has {disk.free / GIB:.1f} GiB free"
     if count * each > disk.free:
+        if config.plan.refuse and count * each <= disk.total:  # the trainer service lets the job wait for room
+            Turn().ask_for_disk(math.ceil(count * each))
         several = f" for {count} at a time" if count > 1 else ""
         fewer = "lower checkpoint.keep, " if count > 2 else ""
         raise PlanImpossible(

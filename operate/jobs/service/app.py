@@ -1,5 +1,7 @@
 """Puts the routes of the trainer service together, behind the cluster's token."""
 
+import os
+import re
 from importlib import metadata
 from typing import Any
 
@@ -11,15 +13,18 @@ from fastapi.responses import JSONResponse
 from conf.errors import QuorumError
 from conf.web.access import Access
 from conf.web.guard import Application, HttpGuard
+from conf.web.run_address import NAME
 from operate.jobs.service.dispatcher import Dispatcher
-from operate.jobs.service.job_files import locate_results
+from operate.jobs.service.housekeeping_routes import add_housekeeping_routes
 from operate.jobs.service.job_routes import UPLOADS, add_job_routes, add_list_route, add_upload_routes
 from operate.jobs.service.messages import Problem
+from operate.jobs.service.ownership import RESULT_FOLDERS
 from operate.jobs.service.page.routes import OPEN_PARENTS, OPEN_PATHS, add_page
 from operate.jobs.service.queue import JobQueue
 from operate.jobs.service.run_routes import add_run_routes
 from operate.jobs.service.served_run import FindRun, ServedRun
 from operate.jobs.service.uploads import UploadRefused
+from operate.jobs.service.views import Views
 
 MAX_BODY_BYTES = 16 * 2**20
 """Of every request but an upload."""
@@ -55,7 +60,8 @@ def build_app(queue: JobQueue, dispatcher: Dispatcher, *, host: str, port: int, 
     add_list_route(app, queue, dispatcher)
     add_job_routes(app, queue, dispatcher)
     add_upload_routes(app, queue)
-    find_run = _build_finder(queue)
+    add_housekeeping_routes(app, queue, dispatcher)
+    find_run = _build_finder(queue, dispatcher)
     add_run_routes(app, find_run)
     add_page(app, find_run)
     open_paths = (HEALTH, DESCRIPTION, *OPEN_PATHS)
@@ -64,13 +70,16 @@ def build_app(queue: JobQueue, dispatcher: Dispatcher, *, host: str, port: int, 
     return HttpGuard(app, access=access, max_body_bytes=MAX_BODY_BYTES, streamed_below=UPLOADS)
 
 
-def _build_finder(queue: JobQueue) -> FindRun:
+def _build_finder(queue: JobQueue, dispatcher: Dispatcher) -> FindRun:
     def find_run(name: str) -> ServedRun:
-        jobs = [job for job in queue.store.list_jobs() if job.run_name == name]
-        if not jobs:
-            raise HTTPException(404, f"the service has no run {name}: `quorum jobs list` shows its jobs")
-        folder = locate_results(jobs[-1].submission.results)
-        return ServedRun(name=name, folder=folder, has_ended=all(job.outcome is not None for job in jobs))
+        views = Views(queue.store.list_jobs(), dispatcher)
+        if owner := views.runs.owners.get(name):
+            return ServedRun(name=name, folder=owner.folder, state=views.read_state(owner))
+        if re.fullmatch(NAME, name):  # a run whose job is lost keeps its address
+            for folder in (queue.folder / results / name for results in RESULT_FOLDERS):
+                if os.path.isdir(folder):
+                    return ServedRun(name=name, folder=folder)
+        raise HTTPException(404, f"the service has no run {name}: `quorum jobs list` shows its jobs")
 
     return find_run
 

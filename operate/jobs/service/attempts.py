@@ -1,23 +1,30 @@
 """Follows the present attempt of each job on Ray, and decides what its end means for the job.
 
-A job fails only if its own command has failed while Ray was well. Every other end that no user has asked for is an
-interruption, after which the job keeps its place and goes on from its checkpoint.
+A job fails only if its own command has failed while Ray, its machines and its disks were well. Every other end that no
+user has asked for is an interruption, after which the job keeps its place and goes on from its checkpoint.
 """
 
 import logging
 from collections.abc import Callable
+from contextlib import suppress
 from pathlib import Path
 from typing import Protocol
 
 from conf.buckets import bucket_key
+from conf.errors import one_line
+from conf.terminal import ERROR_FILE
 from conf.web.run_address import RUN_ADDRESS, SERVICE_ADDRESS, RunAddress
 from operate.jobs.client import SERVICE_JOB, JobInfo, JobUnknown, RayJob
 from operate.jobs.resuming import continued
+from operate.jobs.service.disks import Disks, names_full_disk
+from operate.jobs.service.job_files import ERROR
+from operate.jobs.service.job_record import JobRecord
+from operate.jobs.service.letters import Letters
 from operate.jobs.service.queue import JobQueue
-from operate.jobs.service.store import JobRecord
+from operate.jobs.service.store import StoreUnusable
 from operate.jobs.submit import describe_job, write_command
 from records import job_driver
-from rollout.turns import TURN_FOLDER
+from rollout.turns import PROTOCOL, TURN_FOLDER
 
 logger = logging.getLogger(__name__)
 
@@ -26,6 +33,7 @@ MAX_FRUITLESS = 5
 SETTLE_S = 3.0
 """A failure counts if Ray still reports it so much later. A head that is going down makes its drivers fail too."""
 _SIGNALLED = 128
+_FULL_DISK = "the disk was full"
 
 
 class Cluster(Protocol):
@@ -46,30 +54,52 @@ class Cluster(Protocol):
 
 
 class Attempts:
-    def __init__(self, queue: JobQueue, cluster: Cluster, clock: Callable[[], float]) -> None:
+    def __init__(
+        self, queue: JobQueue, cluster: Cluster, letters: Letters, disks: Disks, clock: Callable[[], float]
+    ) -> None:
         self._queue, self._cluster, self._clock = queue, cluster, clock
+        self._letters, self._disks = letters, disks
         self._failed_at: dict[str, float] = {}
+        self._met_full_disk: set[str] = set()
+        self._ended_on_full_disk: set[str] = set()
+        """All three are by the Ray job."""
 
-    def follow(self, job: JobRecord) -> None:
+    def follow(self, job: JobRecord, *, machines_are_away: bool) -> None:
         """Starts, stops or closes the attempt of a job that has a driver. Raises QuorumError and OSError."""
         files = self._queue.open_files(job)
+        is_full = self._disks.explain_wait(job) is not None
+        if is_full:
+            self._met_full_disk.add(job.ray_id)
         if files.has_succeeded:
             self._queue.end(job, "SUCCEEDED", "")
             return
         try:
             on_ray = self._cluster.job(job.ray_id)
         except JobUnknown:
-            if files.has_begun or job.stopped_by is not None:
-                self._close(job, None)
-            else:
-                self._start(job)
-            return
-        if on_ray.ended:
-            self._close(job, on_ray)
-        elif job.stopped_by is not None or job.parking:
+            on_ray = None
+        if on_ray is not None and not on_ray.ended:
+            self._watch(job)
+        elif on_ray is not None or files.has_begun or job.stopped_by is not None:
+            if is_full:
+                self._ended_on_full_disk.add(job.ray_id)
+            self._close(job, on_ray, machines_are_away=machines_are_away)
+        elif not is_full:
+            self._start(job)
+
+    def _watch(self, job: JobRecord) -> None:
+        """For an attempt that runs on Ray."""
+        fault = self._letters.find_lasting_fault(job)
+        if job.stopped_by is not None or job.parking:
+            self._cluster.stop(job.ray_id)
+        elif self._letters.read(job).protocol > PROTOCOL:
+            self._queue.end(job, "FAILED", "its source code is too new for this service: upgrade the service")
+            self._cluster.stop(job.ray_id)
+        elif fault is not None and not job.is_working:
+            self._interrupt(job, fault, counts=True)
             self._cluster.stop(job.ray_id)
         else:
-            self._queue.store.update(job.id, progress=files.read_progress())
+            with suppress(StoreUnusable):  # the run's own files keep its progress
+                self._queue.store.update(job.id, progress=self._queue.open_files(job).read_progress())
 
     def _start(self, job: JobRecord) -> None:
         submission, folder = job.submission, self._queue.open_files(job).attempt
@@ -83,7 +113,7 @@ class Attempts:
             code=submission.code,
             submitter=submission.submitter,
         )
-        variables = {TURN_FOLDER: str(folder), SERVICE_ADDRESS: submission.service}
+        variables = {TURN_FOLDER: str(folder), SERVICE_ADDRESS: submission.service, ERROR_FILE: str(folder / ERROR)}
         if bucket_key(submission.results) is None and submission.kind != "other":  # a project has no address
             variables[RUN_ADDRESS] = str(RunAddress(service=submission.service, run=job.run_name))
         driver = write_command(submission.python, job_driver.__name__, str(folder))
@@ -95,13 +125,14 @@ class Attempts:
         )
         self._cluster.start(attempt, self._queue.uploads.find(submission.package))
 
-    def _close(self, job: JobRecord, on_ray: JobInfo | None) -> None:
+    def _close(self, job: JobRecord, on_ray: JobInfo | None, *, machines_are_away: bool) -> None:
         """`on_ray` is None if Ray has forgotten the attempt."""
         with self._queue.store.lock:
             job = self._queue.store.find(job.id) or job  # a user may have stopped it meanwhile
             files = self._queue.open_files(job)
             status = on_ray.status if on_ray else None
             has_scores = job.submission.kind == "benchmark" and files.has_scores
+            was_busy = self._letters.read(job).phase in ("preparing", "holding")
             if status == "SUCCEEDED" or files.has_succeeded or (has_scores and not _has_failed(on_ray)):
                 self._queue.end(job, "SUCCEEDED", "")
             elif job.stopped_by is not None:
@@ -111,28 +142,47 @@ class Attempts:
                 self._queue.close_attempt(job)
             elif status == "STOPPED":
                 self._queue.end(job, "STOPPED", "stopped through Ray's own address")
+            elif job.ray_id in self._ended_on_full_disk:
+                self._interrupt(job, _FULL_DISK, counts=False)
             elif on_ray is None:
-                self._interrupt(job, "Ray's head was restarted")
+                self._interrupt(job, "Ray's head was restarted", counts=was_busy)
             elif not _has_failed(on_ray):
-                self._interrupt(job, _describe_loss(on_ray))
-            elif self._clock() - self._failed_at.setdefault(job.ray_id, self._clock()) >= SETTLE_S:
-                del self._failed_at[job.ray_id]
-                self._queue.end(job, "FAILED", f"failed with exit code {on_ray.exit_code}: {_last_line(on_ray)}")
+                self._interrupt(job, _describe_loss(on_ray), counts=was_busy)
+            elif machines_are_away:
+                self._interrupt(job, "its machines are away", counts=False)
+            else:
+                self._close_failed(job, on_ray)
 
-    def _interrupt(self, job: JobRecord, cause: str) -> None:
+    def _close_failed(self, job: JobRecord, on_ray: JobInfo) -> None:
+        """For a command that has ended with an error, on a disk that has room now."""
+        files = self._queue.open_files(job)
+        error = files.read_error()
+        if disk_bytes := self._letters.read(job).disk_bytes:
+            self._queue.close_attempt(job, disk_bytes=disk_bytes)
+            files.note("the job keeps its place, and waits until the disk has room for its checkpoints")
+        elif job.ray_id in self._met_full_disk or error == "" or names_full_disk(error or ""):
+            # It counts, because the job may have filled the disk itself, with a checkpoint that will never fit.
+            self._interrupt(job, _FULL_DISK, counts=True)
+        elif self._clock() - self._failed_at.setdefault(job.ray_id, self._clock()) >= SETTLE_S:
+            # Only Ray knows why a command has not even begun.
+            reason = error or ("its log says why" if files.has_begun else _last_line(on_ray))
+            self._queue.end(job, "FAILED", f"failed with exit code {on_ray.exit_code}: {one_line(reason.splitlines())}")
+            del self._failed_at[job.ray_id]
+
+    def _interrupt(self, job: JobRecord, cause: str, *, counts: bool) -> None:
+        """An interruption that `counts` brings a job without progress nearer to its end."""
         files = self._queue.open_files(job)
         work = files.measure_work()
         gains = {measure: amount for measure, amount in work.items() if amount > job.furthest.get(measure, 0)}
-        was_working = files.read_request().phase in ("preparing", "holding")
-        fruitless = 0 if gains else job.fruitless + int(was_working)
-        counts = {"interruptions": job.interruptions + 1, "fruitless": fruitless, "furthest": job.furthest | gains}
-        logger.info(f"{job.id} was interrupted: {cause}")
+        fruitless = 0 if gains else job.fruitless + int(counts)
+        tally = {"interruptions": job.interruptions + 1, "fruitless": fruitless, "furthest": job.furthest | gains}
         if fruitless < MAX_FRUITLESS:
+            self._queue.close_attempt(job, **tally)
             files.note(f"the job was interrupted, and keeps its place: {cause}")
-            self._queue.close_attempt(job, **counts)
         else:
             reason = f"interrupted {fruitless} times in a row without progress; the last time, {cause}"
-            self._queue.end(self._queue.store.update(job.id, **counts), "FAILED", reason)
+            self._queue.end(self._queue.store.update(job.id, **tally), "FAILED", reason)
+        logger.info(f"{job.id} was interrupted: {cause}")
 
 
 def _has_failed(on_ray: JobInfo | None) -> bool:
@@ -147,5 +197,5 @@ def _describe_loss(on_ray: JobInfo) -> str:
 
 
 def _last_line(on_ray: JobInfo) -> str:
-    """Ray's message about a failed command ends with the last lines of its output."""
+    """Ray's own reason, which is the end of its message."""
     return "".join(on_ray.message.strip().splitlines()[-1:])[:1000] or "no reason is known"

@@ -4,28 +4,23 @@ import os
 import shutil
 from codecs import getincrementaldecoder
 from contextlib import suppress
-from dataclasses import replace
 from pathlib import Path
 
 from benchmarks.folder import GENERATIONS, SCORES
-from conf.buckets import bucket_key, working_folder
+from conf.errors import QuorumError
 from conf.terminal import visible
-from operate.jobs.progress import Progress, read_progress
-from operate.jobs.service.store import JobRecord
+from operate.jobs.progress import Progress
+from operate.jobs.service.job_record import JobRecord
+from operate.jobs.service.run_progress import find_round, read_benchmark, read_training
 from records.checkpoint import finished_checkpoints, step_of
 from records.job_driver import BEGUN, LOG, SUCCEEDED
-from records.run_folder import CHECKPOINTS
-from rollout.turns import REPLY, REQUEST, Reply, Request, read_letter, write_letter
+from records.run_folder import CHECKPOINTS, SUMMARY, read_summary
 
 PART_BYTES = 2**20
-TAIL_BYTES = 2**17
-"""The end of a log, from which the progress is read."""
-
-
-def locate_results(results: str) -> Path:
-    """The folder of a job's results on the head. For a bucket, it is the one from which the driver uploads."""
-    key = bucket_key(results)
-    return Path(results) if key is None else working_folder(key)
+ERROR = "error.txt"
+"""In the folder of an attempt: the error with which its command has ended."""
+READ_FAULTS = (QuorumError, OSError, ValueError, LookupError, TypeError, AttributeError, RecursionError)
+"""What the readers of a run raise for files that another program has written."""
 
 
 class JobFiles:
@@ -33,28 +28,34 @@ class JobFiles:
 
     def __init__(self, jobs: Path, job: JobRecord) -> None:
         self._job = job
-        self._log = jobs / job.id / LOG
-        self.attempt = jobs / job.id / f"attempt-{job.attempt}"
+        self.folder = jobs / job.id
+        self._log = self.folder / LOG
+        self.attempt = self.folder / f"attempt-{job.attempt}"
 
     @property
     def has_begun(self) -> bool:
-        return (self.attempt / BEGUN).is_file()
+        return os.path.isfile(self.attempt / BEGUN)
 
     @property
     def has_succeeded(self) -> bool:
-        return (self.attempt / SUCCEEDED).is_file()
+        return os.path.isfile(self.attempt / SUCCEEDED)
 
     @property
     def has_scores(self) -> bool:
         """Whether a benchmark has written the last of its results."""
-        return os.path.isfile(locate_results(self._job.submission.results) / SCORES)
+        return os.path.isfile(self._job.folder / SCORES)
 
-    def read_request(self) -> Request:
-        return read_letter(Request, self.attempt / REQUEST) or Request()
-
-    def reply(self, reply: Reply) -> None:
-        if read_letter(Reply, self.attempt / REPLY) != reply:
-            write_letter(reply, self.attempt / REPLY)
+    def read_error(self) -> str | None:
+        """The error that the attempt has recorded, if any. It is empty if the disk had no room for its text."""
+        with suppress(*READ_FAULTS):
+            return (self.attempt / ERROR).read_text(encoding="utf-8", errors="replace")
+        with suppress(*READ_FAULTS):
+            # The summary of an earlier attempt stays until this one has passed its checks.
+            is_own = (self._job.folder / SUMMARY).stat().st_mtime >= (self.attempt / BEGUN).stat().st_mtime
+            summary = read_summary(self._job.folder)
+            if is_own and summary is not None:
+                return summary["error"] or None
+        return None
 
     def give_up_attempt(self) -> None:
         """Ends its driver, should it still live."""
@@ -86,18 +87,20 @@ class JobFiles:
         half_character, _ = decoder.getstate()
         return text, start + len(part) - len(half_character), start + len(part) >= size
 
-    def read_progress(self) -> Progress:
-        """What the end of the log says, and otherwise what was known before."""
-        found, known = read_progress(self.read_log(-TAIL_BYTES)[0]), self._job.progress
-        if found == Progress():
-            return known
-        if found.validation_accuracy is None:
-            return replace(found, validation_accuracy=known.validation_accuracy)
-        return found
+    def read_progress(self, *, whole: bool = False) -> Progress:
+        """What the job's results say. If they are damaged, which its driver reports, it is what was known before."""
+        job = self._job
+        with suppress(*READ_FAULTS):
+            if job.submission.kind == "benchmark":
+                return read_benchmark(job.folder)
+            run = job.folder if job.submission.kind == "training" else find_round(job.folder, job.submitted_s)
+            if run is not None:
+                return read_training(run, job.progress, whole=whole)
+        return job.progress
 
     def measure_work(self) -> dict[str, int]:
         """Numbers that rise only as the job gets on."""
-        results, progress = locate_results(self._job.submission.results), self.read_progress()
+        results, progress = self._job.folder, self.read_progress()
         checkpoints = finished_checkpoints(results / CHECKPOINTS)
         work = {
             "checkpoint": step_of(checkpoints[-1]) if checkpoints else 0,

@@ -7,6 +7,7 @@ from fastapi import FastAPI, HTTPException, Query, Request
 from starlette.requests import ClientDisconnect
 
 from operate.jobs.service.dispatcher import Dispatcher
+from operate.jobs.service.job_record import JobRecord
 from operate.jobs.service.messages import (
     About,
     Digest,
@@ -24,7 +25,6 @@ from operate.jobs.service.messages import (
     WantedFiles,
 )
 from operate.jobs.service.queue import JobQueue
-from operate.jobs.service.store import JobRecord
 from operate.jobs.service.uploads import has_same_files
 from operate.jobs.service.views import Views
 
@@ -40,7 +40,7 @@ def add_job_routes(app: FastAPI, queue: JobQueue, dispatcher: Dispatcher) -> Non
         return job
 
     def view(job: JobRecord) -> JobView:
-        return Views(queue.store.list_unfinished(), dispatcher).view(job)
+        return Views(queue.store.list_jobs(), dispatcher).view(job)
 
     @app.put("/api/jobs/{job}", tags=["jobs"])
     def submit_job(job: Name, submission: Submission) -> JobView:
@@ -75,22 +75,27 @@ def add_list_route(app: FastAPI, queue: JobQueue, dispatcher: Dispatcher) -> Non
     def list_jobs(
         run: Annotated[str | None, Query(description="A job's id, a run's name, or the name in its address.")] = None,
         search: Annotated[str, Query(description="A part of the id, the run or the submitter.")] = "",
+        user: Annotated[str | None, Query(description="The name of the submitter.")] = None,
         state: State | None = None,
         order: Literal["submitted", "queue"] = "submitted",
         offset: Annotated[int, Query(ge=0)] = 0,
         limit: Annotated[int | None, Query(ge=0)] = None,
     ) -> JobList:
         """`order=queue` has the running jobs first, then the queue, then the ended jobs with the newest first."""
-        views, jobs = Views(queue.store.list_unfinished(), dispatcher), queue.store.list_jobs()
+        jobs = queue.store.list_jobs()
+        views, submitters = Views(jobs, dispatcher), sorted({job.submission.submitter for job in jobs})
+        if user is not None:
+            jobs = [job for job in jobs if job.submission.submitter == user]
         if run is not None:
-            jobs = [job for job in jobs if run in (job.id, job.submission.run, job.run_name)]
+            jobs = [job for job in jobs if run in (job.id, job.run, job.run_name)]
         if search:
             jobs = [job for job in jobs if _mentions(job, search)]
         if state is not None:
             jobs = [job for job in jobs if views.read_state(job) == state]
         if order == "queue":
             jobs.sort(key=views.rank)
-        return JobList(total=len(jobs), jobs=[views.view(job) for job in jobs[offset:][:limit]])
+        shown = [views.view(job) for job in jobs[offset:][:limit]]
+        return JobList(total=len(jobs), jobs=shown, submitters=submitters)
 
 
 def add_upload_routes(app: FastAPI, queue: JobQueue) -> None:
@@ -124,4 +129,4 @@ def add_upload_routes(app: FastAPI, queue: JobQueue) -> None:
 
 
 def _mentions(job: JobRecord, text: str) -> bool:
-    return any(text.casefold() in name.casefold() for name in (job.id, job.submission.run, job.submission.submitter))
+    return any(text.casefold() in name.casefold() for name in (job.id, job.run, job.submission.submitter))

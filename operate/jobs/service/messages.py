@@ -10,6 +10,7 @@ from operate.jobs.resuming import TRAININGS
 Kind = Literal["training", "benchmark", "other"]
 Status = Literal["PENDING", "RUNNING", "SUCCEEDED", "FAILED", "STOPPED"]
 State = Literal["waiting", "starting", "running", "stopping", "succeeded", "failed", "stopped"]
+Records = Literal["own", "continued", "replaced"]
 
 
 def _check_text(text: str) -> str:
@@ -67,6 +68,9 @@ class Submission(Message):
     reserves: bool = True
     """False for a job that asks for no GPU or CPU, so that no other job waits for it to ask."""
 
+    afresh: bool = False
+    """Earlier results in the same folder are renamed and kept, and the job begins anew."""
+
     @property
     def kind(self) -> Kind:
         if self.module in TRAININGS:
@@ -111,16 +115,26 @@ class JobView(Message):
     command: str
     message: str
     """Why it has ended."""
+    time_s: float | None = None
+    """The seconds for which it has had its resources."""
+    notice: str = ""
+    """What its submission has meant for earlier jobs of the same name."""
+    later_job: str | None = None
+    """The job that has taken its run, or its run's name. This job can then no longer be resumed."""
+    records: Records = "own"
+    """Whether the run at `path` is this job's own, or the later job has continued or replaced it."""
 
 
 class JobList(Message):
     total: int
     """The jobs that match, before `offset` and `limit`."""
     jobs: list[JobView]
+    submitters: list[str] = []
+    """Those of all jobs, whether they match or not."""
 
 
 class Order(Message):
-    """Asks to stop or to resume a job."""
+    """Asks to stop, resume or move a job."""
 
     by: Label
     """The name of the user who asks."""

@@ -8,12 +8,18 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Literal
 
+from operate.jobs.service.job_record import JobRecord
+from rollout.reservations import Resources
 from rollout.turns import Phase, Reply
 
 FRONT_DRIVERS = 3
 """So many jobs at the front of the queue have a driver."""
 ASIDE_DRIVERS = 4
 """So many of the jobs that have stepped aside keep theirs. The others are parked without one."""
+UNRESERVED_DRIVERS = 3
+"""So many jobs that ask for no resources run at a time, beside the queue."""
+SLOW_DRIVERS = 12
+"""So many drivers that are slow to ask for their turn give up their room at the front."""
 _AT_FRONT = ("queued", "preparing", "asking", "growing")
 _ASIDE = ("machines", "stage")
 
@@ -25,8 +31,10 @@ class Standing:
     job: str
     phase: Phase | Literal["queued", "deferred"]
     """Without a driver, a job is queued, or deferred while a driver would be of no use."""
-    is_expected: bool = True
-    """False if it has not asked for its turn, and is not likely to do so soon."""
+    reserves: bool = True
+    """False if it will never ask for its turn."""
+    is_slow: bool = False
+    """It has prepared for long, and is not likely to ask soon."""
     shape: str = ""
     serial: str = ""
     reason: str | None = None
@@ -34,7 +42,8 @@ class Standing:
     @property
     def blocks(self) -> bool:
         """Whether later jobs must not even ask Ray."""
-        return self.phase == "asking" or (self.phase in ("queued", "preparing") and self.is_expected)
+        is_expected = self.reserves and not self.is_slow
+        return self.phase == "asking" or (self.phase in ("queued", "preparing") and is_expected)
 
     def has_claim_before(self, later: "Standing") -> bool:
         """Whether `later` must give back what it gets. It may still ask Ray, so that machines start for both."""
@@ -54,10 +63,26 @@ def reply_to(asking: Standing, queue: Sequence[Standing]) -> Reply:
     )
 
 
+def are_machines_away(job: JobRecord, wanted: Resources, queue: Sequence[Standing], jobs: Sequence[JobRecord]) -> bool:
+    """Whether a job that the cluster is too small for waits without a limit. It does if the cluster has held it, or a
+    job as large, and also while the machines of another job are away. `jobs` are all jobs of the service.
+    """
+    lacking = {job.id, *(standing.job for standing in queue if standing.phase == "machines")}
+    for other in jobs:
+        if other.id in lacking and other.started_s is not None:
+            return True
+        if other.held and all(amount <= other.held.get(kind, 0.0) for kind, amount in wanted.items()):
+            return True
+    return False
+
+
 def choose_launches(queue: Sequence[Standing]) -> list[str]:
-    """The jobs that get a driver now."""
-    front = [standing for standing in queue if standing.phase in _AT_FRONT][:FRONT_DRIVERS]
-    return [standing.job for standing in front if standing.phase == "queued"]
+    """The jobs that get a driver now. Those that hold nothing for long leave the front to the others."""
+    candidates = [standing for standing in queue if standing.phase in _AT_FRONT]
+    slow = [standing for standing in candidates if standing.reserves and standing.is_slow][:SLOW_DRIVERS]
+    front = [standing for standing in candidates if standing.reserves and standing not in slow][:FRONT_DRIVERS]
+    unreserved = [standing for standing in candidates if not standing.reserves][:UNRESERVED_DRIVERS]
+    return [standing.job for standing in (*front, *unreserved) if standing.phase == "queued"]
 
 
 def split_aside(queue: Sequence[Standing]) -> tuple[list[Standing], list[Standing]]:

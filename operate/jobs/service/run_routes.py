@@ -4,6 +4,7 @@ import json
 import os
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
+from dataclasses import replace
 from itertools import islice
 from pathlib import Path
 from typing import Annotated, Any, Literal
@@ -16,7 +17,8 @@ from conf.errors import QuorumError, first_line
 from conf.options import flat
 from conf.output import sync_path
 from operate.jobs.service.file_stream import stream_file
-from operate.jobs.service.messages import Problem
+from operate.jobs.service.job_files import READ_FAULTS
+from operate.jobs.service.messages import Problem, State
 from operate.jobs.service.run_files import RunFiles, keep_model_files
 from operate.jobs.service.run_messages import (
     Checkpoints,
@@ -55,8 +57,6 @@ _STREAMED: Responses = {
     416: {"model": Problem, "description": "The range begins after the end of the file."},
 }
 _PAGE: Responses = {200: {"content": {"text/html": {"schema": {"type": "string"}}}, "description": "The page."}}
-_FAULTS = (QuorumError, OSError, ValueError, LookupError, TypeError, RecursionError)
-"""What the readers of a run raise for files that another program has written."""
 
 
 def add_run_routes(app: FastAPI, find_run: FindRun) -> None:
@@ -99,9 +99,9 @@ def add_run_routes(app: FastAPI, find_run: FindRun) -> None:
 
     # Without a media type of its own, the description leaves errors to be JSON.
     @routes.get("/report", response_class=StreamingResponse, responses=_PAGE)
-    def get_report(files: Run) -> HTMLResponse:
+    def get_report(run: str, files: Run) -> HTMLResponse:
         """The report of a training as it is now, or that of a finished benchmark."""
-        return HTMLResponse(read_report(files))
+        return HTMLResponse(read_report(files, find_run(run).state))
 
     _add_file_routes(routes, open_run)
     app.include_router(routes)
@@ -168,10 +168,16 @@ def list_checkpoints(files: RunFiles) -> list[CheckpointView]:
     return found
 
 
-def read_report(files: RunFiles) -> bytes:
+def read_report(files: RunFiles, state: State | None) -> bytes:
+    """`state` is that of the run's job. The run's own files do not say that it waits, or was resumed."""
     if files.kind == "training":
         files.refuse_links()
-        return render_report(view(files.folder)).encode("utf-8", "backslashreplace")
+        shown = view(files.folder)
+        if state in ("failed", "stopped"):
+            shown = replace(shown, status=state)
+        elif state not in (None, "succeeded"):
+            shown = replace(shown, status=str(state), error="", conclusion="")
+        return render_report(shown).encode("utf-8", "backslashreplace")
     file = files.find(REPORT)
     if file is None:
         raise HTTPException(404, "the run has no report yet")
@@ -212,6 +218,6 @@ def _describe_files(files: dict[str, Path]) -> Iterator[FileView]:
 def explain_faults(run: str) -> Iterator[None]:
     try:
         yield
-    except _FAULTS as error:
+    except READ_FAULTS as error:
         reason = first_line(error, otherwise=type(error).__name__).encode("utf-8", "backslashreplace").decode()
         raise HTTPException(409, f"the run {run} cannot be read: {reason}") from error

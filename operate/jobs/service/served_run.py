@@ -4,6 +4,8 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from pathlib import Path
 
+from operate.jobs.service.messages import State
+
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class ServedRun:
@@ -13,8 +15,8 @@ class ServedRun:
     """The name in its address. No other run of the service has it."""
     folder: Path
     """It may not exist yet. The submitter has chosen it, so it need not hold a run."""
-    has_ended: bool
-    """False while a job of the run waits or runs."""
+    state: State | None = None
+    """Of the job that owns it. None for a run that the service has found in its folder."""
 
 
 FindRun = Callable[[str], ServedRun]

@@ -1,12 +1,14 @@
 """Says how jobs stand, from their records and from what their drivers have last told the dispatcher."""
 
+import time
 from collections.abc import Sequence
 from dataclasses import asdict
 
 from operate.jobs.service.dispatcher import Dispatcher
+from operate.jobs.service.job_record import JobRecord
 from operate.jobs.service.messages import JobView, State
 from operate.jobs.service.order import Standing
-from operate.jobs.service.store import JobRecord
+from operate.jobs.service.ownership import Runs
 from operate.jobs.submit import write_command
 from rollout.reservations import WAITING
 
@@ -16,11 +18,13 @@ _ENDED: dict[str, State] = {"SUCCEEDED": "succeeded", "FAILED": "failed", "STOPP
 class Views:
     """The jobs at one moment."""
 
-    def __init__(self, unfinished: Sequence[JobRecord], dispatcher: Dispatcher) -> None:
-        """`unfinished` is in the order of the queue."""
+    def __init__(self, jobs: Sequence[JobRecord], dispatcher: Dispatcher) -> None:
+        """`jobs` are all jobs, in the order of their submission."""
         self._standings, self._requests, self._trouble = dispatcher.standings, dispatcher.requests, dispatcher.trouble
-        in_line = [job.id for job in unfinished if self.read_state(job) in ("waiting", "starting")]
-        self._places = {identity: place for place, identity in enumerate(in_line, start=1)}
+        self._disks, self.runs = dispatcher.disks, Runs(jobs)
+        in_line = [job for job in jobs if self.read_state(job) in ("waiting", "starting")]
+        in_line.sort(key=lambda job: job.sequence)
+        self._places = {job.id: place for place, job in enumerate(in_line, start=1)}
 
     def read_state(self, job: JobRecord) -> State:
         if job.outcome is not None:
@@ -32,7 +36,13 @@ class Views:
         phase = self._find_standing(job).phase
         if phase == "holding" or (phase == "preparing" and not job.submission.reserves):
             return "running"
-        return "starting" if phase in ("queued", "preparing") else "waiting"
+        is_starting = phase in ("queued", "preparing") and self._disks.explain_wait(job) is None
+        return "starting" if is_starting else "waiting"
+
+    def list_running(self) -> list[str]:
+        """The ids of the jobs that have their resources."""
+        owners = self.runs.owners.values()
+        return [job.id for job in owners if self.read_state(job) in ("running", "stopping")]
 
     def rank(self, job: JobRecord) -> tuple[int, float]:
         """Sorts running jobs first, then the queue, then the ended ones with the newest first."""
@@ -45,7 +55,7 @@ class Views:
         request = self._requests.get(job.id) if job.has_driver else None
         return JobView(
             id=job.id,
-            run=submission.run,
+            run=job.run,
             path=f"/runs/{job.run_name}",
             kind=submission.kind,
             submitter=submission.submitter,
@@ -58,12 +68,16 @@ class Views:
             submitted_s=job.submitted_s,
             started_s=job.started_s,
             ended_s=job.ended_s,
+            time_s=job.measure_time(time.time()),
             interruptions=job.interruptions,
             stopped_by=job.stopped_by,
-            results=submission.results,
+            results=job.results,
             code=submission.code,
             command=write_command(submission.python, submission.module, *submission.arguments),
             message=job.message,
+            notice=job.notice,
+            later_job=self.runs.find_later_job(job),
+            records=self.runs.classify_records(job),
         )
 
     def _find_standing(self, job: JobRecord) -> Standing:
@@ -71,6 +85,8 @@ class Views:
         return self._standings.get(job.id) or Standing(job=job.id, phase="queued")
 
     def _explain_wait(self, job: JobRecord) -> str:
+        if reason := self._disks.explain_wait(job):
+            return reason
         if self._trouble is not None:
             return f"Ray ({self._trouble})"
         return self._find_standing(job).reason or "its turn"

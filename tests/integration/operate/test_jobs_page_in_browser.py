@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from operate.jobs.service.store import JobRecord
+from operate.jobs.service.job_record import JobRecord
 from tests.support.commands.job_service import TOKEN, Served, serve_jobs, wait_until, write_submission
 from tests.support.runs.served_runs import save_checkpoint, write_run
 
@@ -104,17 +104,17 @@ def test_nothing_is_shown_before_the_sign_in_or_after_the_sign_out(page, browser
 
 def test_the_list_follows_the_jobs_and_keeps_the_focus_and_the_selection(page, browser, served):
     train(served, "early")
-    train(served, "late", submitter="second")
+    train(served, "late", "pipeline.steps=40", submitter="second")
     served.submit("large")
     served.await_driver("large-1")
     served.ray.tell("large-1", "machines", reason="8 GPUs")
-    page.open()
-    page.expect("#jobs .state", "running ", "running ", "waiting for 8 GPUs")
+    page.open("/#compare=,")
+    page.expect("#jobs :is(.state, .why)", "running", "running", "waiting", "waiting for 8 GPUs")
     assert (page.read("#jobs .owner"), page.read("#jobs .place")) == (["first", "second", "first"], ["", "", "1"])
     page.click("[data-job=early-1] input")
     browser.js(f"{page.find('[data-job=early-1] input')}.focus()")
     browser.js(f"getSelection().selectAllChildren({page.find('[data-job=late-1] .owner')})")
-    served.ray.print("late-1", "step 7/40  greedy EX 62.5 %\n")
+    served.ray.record("late-1", 7, {"eval/greedy_ex": 0.625})
     page.expect("[data-job=late-1] :is(.steps, .accuracy)", "step 7 of 40", "62.5 %")
     assert browser.js("getSelection().toString()").strip() == "second"
     served.ray.exit("early-1", 0)
@@ -148,8 +148,8 @@ def test_a_long_list_is_asked_for_by_pages_and_can_be_searched_and_filtered(page
 
 def test_curves_lie_over_each_other_while_they_grow_beside_the_settings_that_differ(page, browser, served):
     slow = train(served, "slow", "learner.learning_rate=0.001", best=0.5)
-    train(served, "fast", "learner.learning_rate=0.002")
-    page.open(dark=True)
+    train(served, "fast", "learner.learning_rate=0.002", "resume=auto")
+    page.open("/#compare=,", dark=True)
     page.click("[data-job=slow-1] input")
     page.click("[data-job=fast-1] input")
     page.expect("#differences :is(th, td)", "", "slow", "fast", "learner.learning_rate", "0.001", "0.002")
@@ -161,7 +161,6 @@ def test_curves_lie_over_each_other_while_they_grow_beside_the_settings_that_dif
 
     add_row(slow / "metrics.jsonl", {"step": 3, "eval/greedy_ex": 0.9, "eval/tasks": 40, "policy/grad_norm": 1.25})
     add_row(slow / "sft_metrics.jsonl", {"step": 1, "sft/loss": 2.0})
-    served.ray.print("slow-1", "step 3/40\n")
     page.expect(".chart h3", "Held-out accuracy", "Loss in SFT")
     for _ in range(2):
         browser.js(f"{chart}.dispatchEvent(new KeyboardEvent('keydown', {{key: 'ArrowRight'}}))")
@@ -186,12 +185,12 @@ def test_a_colleagues_job_is_stopped_only_after_a_question_and_shows_who_did_it(
     page.click("#jobs .order")
     assert served.job("huge-1")["state"] == "running"
     page.click("#confirm [value=yes]")
-    page.expect("#jobs .state", "stopped by second")
+    page.expect("#jobs .why", "stopped by second")
     page.open(user="first")
     page.expect("#jobs .order", "Resume")
     page.click("#jobs .order")
     served.run("huge-1")
-    page.expect("#jobs .state", "running ")
+    page.expect("#jobs .state", "running")
     page.click("#jobs [data-tab=log]")
     wait_until(lambda: "first resumes the job" in "".join(page.read("#log pre")))
 
@@ -269,10 +268,11 @@ def test_names_messages_settings_and_logs_stay_text(page, browser, served):
     with (odd / "config.yaml").open("a") as config:
         config.write(f"{json.dumps(MARKUP)}: {json.dumps(MARKUP)}\n")
     add_row(odd / "events.jsonl", {"time": "2027-01-01T00:00:00+00:00", "step": 1, "why": MARKUP})
+    add_row(odd / "metrics.jsonl", {"step": 3, MARKUP: 1.0})
     served.ray.print("odd-1", MARKUP)
     served.ray.exit("odd-1", 1, MARKUP)
     page.open(f"/#compare={address},plain", user=f"{MARKUP}2", width=390)
-    page.expect("[data-job=odd-1] :is(.run, .owner, .why)", MARKUP, MARKUP, f"with exit code 1: {MARKUP}")
+    page.expect("[data-job=odd-1] :is(.run, .owner, .why)", MARKUP, MARKUP, f"failed with exit code 1: {MARKUP}")
     page.expect("#differences td", MARKUP, MARKUP, "–")
     page.type("#add-chart [name=metric]", MARKUP)
     page.click("#add-chart button")
@@ -294,3 +294,97 @@ def test_the_page_says_when_the_service_is_away_and_keeps_what_it_knew(page, ser
     served.service.stop()
     page.expect("#offline", "The service does not answer. The page shows what it last knew, and tries again.")
     assert page.read("#jobs .run") == ["mine"]
+
+
+def test_a_sign_out_ends_the_session_of_another_tab(page, browser, served):
+    served.submit("confidential")
+    page.open()
+    browser._call("Runtime.evaluate", expression="window.other = open(location.href), true", userGesture=True)
+    browser.wait("other.document.querySelector('#jobs .run') !== null")
+    browser.js("other.document.getElementById('sign-out').click()")
+    page.find("#sign-in")
+    assert browser.js("sessionStorage.length") == 0
+    assert "confidential" not in browser.js("document.documentElement.outerHTML")
+
+
+def test_a_benchmarks_score_and_the_whole_reason_of_a_failure_are_shown(page, browser, served):
+    folder, reason = served.folder / "benchmarks/scored", "error: " + "no such column " * 20 + "cost"
+    served.submit("scored", module="benchmarks.jsonl", results=str(folder))
+    folder.mkdir(parents=True)
+    (folder / "scores.json").write_text(json.dumps({"totals": {"questions": 4, "exec": {"mean": 0.75}}}))
+    served.finish("scored-1")
+    served.submit("broken")
+    served.await_driver("broken-1")
+    served.ray.exit("broken-1", 1, reason)
+    page.open()
+    page.expect("#jobs :is(.why, .accuracy)", "", f"failed with exit code 1: {reason}", "75.0 %")
+    cell = page.find("[data-job=broken-1] .why")
+    assert browser.js(f"{cell}.scrollWidth <= {cell}.clientWidth")
+    page.click("[data-job=scored-1] .run button")
+    wait_until(lambda: "Score75.0 %" in page.read("#facts div"))
+    browser.js("history.back()")
+    browser.wait("!byId('details').open")
+    page.expect("#jobs .run", "broken", "scored")
+
+
+def test_an_earlier_job_shows_its_own_run_or_names_the_job_that_has_it(page, served):
+    train(served, "mine", best=0.5)
+    served.finish("mine-1")
+    served.submit("mine", "mine-2", afresh=True)
+    write_run(served.folder / "runs", "mine")
+    served.finish("mine-2")
+    served.submit("mine", "mine-3", arguments=("resume=auto",))
+    page.open("/#job=mine-1")
+    page.expect("#details-run", "mine-old1")
+    page.expect("#export pre", f"quorum export {served.address}/runs/mine-old1 --to mine-old1")
+    page.click("#close-details")
+    page.click("[data-job=mine-2] [data-tab=report]")
+    note = "The later job mine-3 has continued this run, so the report and the model are shown there."
+    page.expect("#later-job span", note)
+    assert (page.count("#report iframe"), page.read("#details .order")) == (0, [])
+    page.click("#later-job button")
+    page.find("#report iframe")
+
+
+def test_a_cleared_comparison_stays_cleared_and_a_misspelt_metric_gets_no_chart(page, browser, served):
+    train(served, "mine")
+    wait_until(lambda: served.job("mine-1")["step"])
+    page.open()
+    page.expect("#chosen li", "mine×")
+    page.type("#add-chart [name=metric]", "policy/grad_nrom")
+    page.click("#add-chart button")
+    page.expect("#toast", "There is no metric policy/grad_nrom. The field suggests names as you type.")
+    page.expect(".chart h3", "Held-out accuracy")
+    page.click("#clear")
+    page.open("/" + browser.js("location.hash"))
+    page.expect("#jobs .run", "mine")
+    assert page.count("#chosen li") == 0
+
+
+def test_a_team_keeps_house(page, browser, served):
+    theirs, mine = train(served, "theirs", submitter="second"), train(served, "mine")
+    save_checkpoint(mine, 3, {"policy/config.json": b"{}"})
+    for job in ("theirs-1", "mine-1"):
+        served.finish(job)
+    for name in ("next", "urgent"):
+        served.submit(name)
+    page.open("/#compare=,")
+    page.click("[data-job=urgent-1] [value=front]")
+    page.click("#confirm [value=yes]")
+    page.expect("#jobs .run", "urgent", "next", "mine", "theirs")
+    browser.js("byId('owners').value = 'second', byId('owners').onchange()")
+    page.expect("#jobs .run", "theirs")
+    page.click("#jobs [value=delete]")
+    page.expect("#confirm h2, #consent span", "Delete second's run theirs?", "Also delete what belongs to second")
+    assert browser.js("document.querySelector('#confirm .primary').disabled")
+    page.click("#consent input")
+    page.click("#confirm [value=yes]")
+    page.expect("#no-jobs", "No job matches.")
+    assert not theirs.exists()
+    page.click("#open-disk")
+    wait_until(lambda: "mine" in page.read("#disk td"))
+    page.click("#clean")
+    page.expect("#confirm td:nth-child(3)", "mine/step-000002")
+    page.click("#confirm [value=yes]")
+    wait_until(lambda: not (mine / "checkpoints/step-000002").exists())
+    assert browser.problems == []

@@ -1,6 +1,7 @@
 """A real trainer service on a port that the system chooses, with a stand-in for Ray whose drivers the test plays."""
 
 import hashlib
+import json
 import threading
 import time
 from contextlib import ExitStack, contextmanager
@@ -9,7 +10,9 @@ from pathlib import Path
 
 import httpx
 
-from operate.jobs.client import SERVICE_JOB, JobInfo, JobsUnavailable, JobUnknown
+from conf.terminal import ERROR_FILE
+from conf.web.service_connection import VERSION_HEADER, read_version
+from operate.jobs.client import FOLDER, SERVICE_JOB, JobInfo, JobsUnavailable, JobUnknown
 from operate.jobs.service.dispatcher import RAY_EVERY_S, Dispatcher
 from operate.jobs.service.messages import Submission
 from operate.jobs.service.queue import JobQueue
@@ -82,8 +85,17 @@ class FakeRay:
         with (self.folder(job).parent / LOG).open("a") as log:
             log.write(text)
 
+    def record(self, job, step, metrics=(), file="metrics.jsonl"):
+        """Adds a row to the job's run."""
+        run = Path(self.attempt(job).metadata[FOLDER])
+        run.mkdir(parents=True, exist_ok=True)
+        with (run / file).open("a") as rows:
+            rows.write(json.dumps({"step": step, **dict(metrics)}) + "\n")
+
     def exit(self, job, code, message=""):
-        """`code` None: Ray has lost the driver."""
+        """`code` None: Ray has lost the driver. The last line of `message` is the error that the command tells."""
+        if code and message:
+            Path(self.attempt(job).variables[ERROR_FILE]).write_text(message.splitlines()[-1])
         if code == 0:
             (self.folder(job) / SUCCEEDED).touch()
         identity, status = self.attempt(job).id, "SUCCEEDED" if code == 0 else "FAILED"
@@ -115,12 +127,22 @@ class Stepped:
         self.now, self.ray = 0.0, ray or FakeRay()
         self.queue = JobQueue(folder)
         self.dispatcher = Dispatcher(self.queue, self.ray, lambda: self.now)
-        (folder / OWN_FILES / "uploads" / hashlib.sha256(PACKAGE).hexdigest()).write_bytes(PACKAGE)
 
     def submit(self, *runs, **fields):
         for run in runs:
-            self.queue.submit(run, write_submission(self.queue.folder, run, **fields))
+            self._record(run, run, **fields)
         self.step()
+
+    def resubmit(self, identity, run, **fields):
+        job = self._record(identity, run, **fields)
+        self.step()
+        return job
+
+    def _record(self, identity, run, **fields):
+        package = self.queue.folder / OWN_FILES / "uploads" / hashlib.sha256(PACKAGE).hexdigest()
+        if not package.exists():
+            package.write_bytes(PACKAGE)
+        return self.queue.submit(identity, write_submission(self.queue.folder, run, **fields))
 
     def tell(self, **phases):
         for job, phase in phases.items():
@@ -135,7 +157,7 @@ class Stepped:
             self.dispatcher.step()
 
     def read(self, field):
-        views = Views(self.queue.store.list_unfinished(), self.dispatcher)
+        views = Views(self.queue.store.list_jobs(), self.dispatcher)
         return {job.id: views.view(job).model_dump()[field] for job in self.queue.store.list_jobs()}
 
 
@@ -203,7 +225,7 @@ def serve_jobs(folder, monkeypatch, *, ray=None, port=0):
         service = TrainerService(folder, ray, host="127.0.0.1", port=port, opened=opened)
         thread = threading.Thread(target=service.run, daemon=True)
         thread.start()
-        headers = {"Authorization": f"Bearer {TOKEN}"}
+        headers = {"Authorization": f"Bearer {TOKEN}", VERSION_HEADER: read_version()}
         http = opened.enter_context(
             httpx.Client(base_url=service.address, headers=headers, trust_env=False, timeout=60)
         )

@@ -46,7 +46,7 @@ class Head:
     def find_run(self, name: str) -> ServedRun:
         if name not in self.runs:
             raise HTTPException(404, f"there is no run {name}")
-        return ServedRun(name=name, folder=self.runs[name], has_ended=True)
+        return ServedRun(name=name, folder=self.runs[name])
 
     def list_jobs(self) -> dict[str, object]:
         usual = {"id": "job-1", "kind": "training", "place": None, "waiting": None, "message": ""}

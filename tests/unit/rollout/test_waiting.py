@@ -56,6 +56,13 @@ def test_only_a_wait_for_machines_that_nobody_brings_ends(capacity, scaling, las
     assert ended == last_s
 
 
+@pytest.mark.parametrize("scaling", [Scaling.UNKNOWN, Scaling.AT_LIMIT])
+def test_a_wait_for_machines_that_are_only_away_has_no_limit(scaling):
+    limit = WaitLimit(bundles=[PROCESS] * 2, missing_s=600, machines_are_away=True)
+    reasons = {limit.check(EMPTY, scaling, now) for now in (0, 700, 10**6)}
+    assert reasons == {"2 GPUs and 2 CPUs: the cluster lacks 2 GPUs and 2 CPUs"}
+
+
 def test_the_time_behind_other_jobs_does_not_shorten_the_wait_for_a_machine():
     limit = WaitLimit(bundles=[PROCESS] * 2, missing_s=600)
     for capacity, now in ((EMPTY, 0), (FULL, 500), (SMALL, 9000), (SMALL, 9599)):

@@ -10,7 +10,6 @@ const USUAL_CHARTS = new Map([
 ]);
 // A resumed run may evaluate other questions, or under other settings (records/comparable.py).
 const SERIES_KEYS = ["eval/tasks", "eval/series"];
-const NO_CHARTS = ",";
 const knownMetrics = new Map([...byId("metrics").options].map((option) => [option.value, option.dataset]));
 const addChartForm = byId("add-chart");
 let figures = new Map();
@@ -59,17 +58,30 @@ function drawCharts() {
 }
 
 function changeCharts(charts) {
-  changePlace({ charts: charts.join() || NO_CHARTS });
+  changePlace({ charts: charts.join() || EMPTY_LIST });
   drawCharts();
   attempt(refreshComparison);
 }
 
-addChartForm.addEventListener("submit", (event) => {
-  event.preventDefault();
+// The metrics of a user's own reward functions are known only to the runs.
+async function isMetric(name) {
+  if (knownMetrics.has(name)) return true;
+  const runs = await Promise.all([...compared.keys()].map((run) => readRun(run, [name])));
+  return runs.some(({ rows, sftRows }) => rows.length || sftRows.length);
+}
+
+async function addChart() {
   const { metric, stage } = addChartForm.elements;
   const name = metric.value.trim();
+  if (!name) return;
+  if (!(await isMetric(name))) return toast(`There is no metric ${name}. The field suggests names as you type.`);
   const prefix = stage.value === "sft" || name.startsWith("sft/") ? SFT : "";
   metric.value = "";
-  if (name) changeCharts([prefix + name, ...listCharts()]);
+  changeCharts([prefix + name, ...listCharts()]);
+}
+
+addChartForm.addEventListener("submit", (event) => {
+  event.preventDefault();
+  attempt(addChart);
 });
 byId("smoothing").addEventListener("input", drawCharts);

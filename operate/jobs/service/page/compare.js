@@ -1,7 +1,7 @@
 // The runs that are chosen for comparison, and their data. A run keeps its colour for as long as it is chosen.
 const COLOURS = Array.from({ length: 10 }, (_, index) => `c${index}`);
 const FIRST_CHOICE = 3;
-// A job with logging.progress=off shows no step, so the metrics of a running job are also read after this time.
+// A step may get further rows, so the metrics of a running job are also read after this time.
 const STALE_MS = 15_000;
 // Only the rows of a run without GRPO have this key in metrics.jsonl.
 const SFT_ALONE = "sft/steps";
@@ -23,7 +23,7 @@ function readChoice() {
 }
 
 function changeChoice(runs) {
-  changePlace({ compare: runs.join() });
+  changePlace({ compare: runs.join() || EMPTY_LIST });
   readChoice();
   attempt(refreshComparison);
 }
@@ -39,7 +39,7 @@ function chooseRun(run, isChosen) {
 
 // A first visit shows the curves of the trainings at the top of the list.
 function chooseFirstRuns() {
-  const begun = listedJobs.filter((job) => job.kind === "training" && job.step !== null);
+  const begun = listedJobs.filter((job) => job.kind === "training" && job.records === "own" && job.step !== null);
   if (begun.length) changeChoice([...new Set(begun.map(runOf))].slice(0, FIRST_CHOICE));
 }
 

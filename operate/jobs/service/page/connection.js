@@ -1,8 +1,11 @@
 // The sign-in, and requests to the service. The token leaves the browser only in the Authorization header.
 const TOKEN = "quorum.jobs.token";
 const USER = "quorum.jobs.user";
+// A word that changes at each sign-out. A tab that has signed in under another word is signed out.
+const SIGN_OUT = "quorum.jobs.sign-out";
 const REQUEST_MS = 60_000;
 const signInForm = byId("sign-in");
+if (sessionStorage.getItem(SIGN_OUT) !== (localStorage.getItem(SIGN_OUT) ?? "")) sessionStorage.removeItem(TOKEN);
 const session = {
   token: sessionStorage.getItem(TOKEN) ?? localStorage.getItem(TOKEN),
   user: localStorage.getItem(USER),
@@ -61,7 +64,7 @@ async function attempt(work, tell = toast) {
 // The service also lists the jobs of equally named runs in other folders.
 async function findNewestJob(run) {
   const { jobs } = await request("api/jobs", { query: { run, order: "queue" } });
-  const job = jobs.find((one) => runOf(one) === run);
+  const job = jobs.find((one) => runOf(one) === run && one.records === "own");
   if (!job) throw new RequestFailed(`The service has no run ${run}.`, 404);
   return job;
 }
@@ -69,6 +72,7 @@ async function findNewestJob(run) {
 function forgetToken() {
   session.token = null;
   sessionStorage.removeItem(TOKEN);
+  sessionStorage.removeItem(SIGN_OUT);
   localStorage.removeItem(TOKEN);
 }
 
@@ -91,6 +95,7 @@ async function signIn() {
   await attempt(async () => {
     await request("api/version");
     (stay.checked ? localStorage : sessionStorage).setItem(TOKEN, session.token);
+    sessionStorage.setItem(SIGN_OUT, localStorage.getItem(SIGN_OUT) ?? "");
     localStorage.setItem(USER, session.user);
     token.value = "";
     showContent();
@@ -104,6 +109,12 @@ signInForm.addEventListener("submit", (event) => {
 
 byId("sign-out").addEventListener("click", () => {
   forgetToken();
+  localStorage.setItem(SIGN_OUT, makeWord());
   // Only a reload takes all data out of the page.
+  location.reload();
+});
+addEventListener("storage", (event) => {
+  if (event.key !== SIGN_OUT) return;
+  forgetToken();
   location.reload();
 });

@@ -14,10 +14,11 @@ function showReport(html) {
   byId("report").append(frame);
 }
 
-// A report is loaded once, and again only on request: a reload would lose the reader's place in it.
+// A report is loaded again only on request, or when the job's state changes: that loses the reader's place in it.
 async function refreshReport(job) {
   const shown = opened;
-  if (shown.report !== null || shown.isLoading) return;
+  if (job.records !== "own") return;
+  if ((shown.report !== null && shown.reportedState === job.state) || shown.isLoading) return;
   shown.isLoading = true;
   try {
     shown.report = await requestText(`${runRoute(runOf(job))}/report`);
@@ -25,6 +26,7 @@ async function refreshReport(job) {
     shown.isLoading = false;
   }
   if (shown !== opened) return;
+  shown.reportedState = job.state;
   showReport(shown.report);
   byId("save-report").disabled = false;
   setText(byId("report-note"), hasEnded(job) ? "" : `As of ${new Date().toLocaleTimeString()}. The job has not ended.`);
@@ -33,9 +35,12 @@ async function refreshReport(job) {
 function drawHeader(job) {
   setText(byId("details-run"), job?.run ?? (place.job || place.run));
   showState(details.querySelector(".status"), job?.state ?? "");
-  showOrder(details.querySelector(".order"), job);
+  showOrders(details, job);
+  setNote(byId("later-job").firstElementChild, job ? describeLaterJob(job) : "");
+  byId("later-job").hidden = !job?.later_job;
   markPressed(byId("tabs"), readTab());
   for (const tab of TABS.keys()) byId(tab).hidden = job === null || tab !== readTab();
+  byId("report").hidden ||= job.records !== "own";
 }
 
 async function refreshDetails() {
@@ -62,7 +67,7 @@ function readDetails() {
   forgetLog();
   forgetOverview();
   findFrame()?.remove();
-  opened = place.job || place.run ? { job: null, report: null, isLoading: false } : null;
+  opened = place.job || place.run ? { job: null, report: null, reportedState: null, isLoading: false } : null;
   if (opened === null) return details.close();
   setNote(byId("details-problem"), "");
   setText(byId("report-note"), "Loading…");
@@ -74,8 +79,11 @@ function readDetails() {
 
 // Without arguments it closes the panel.
 function openDetails({ job = "", run = "", tab = "" } = {}) {
-  changePlace({ job, run, tab: tab === "overview" ? "" : tab });
+  const [wasOpen, isOpen] = [opened !== null, Boolean(job || run)];
+  changePlace({ job, run, tab: tab === "overview" ? "" : tab }, isOpen && !wasOpen);
   readDetails();
+  // Opening has added a step to the browser's history, so that Back closes the panel.
+  if (wasOpen && !isOpen && history.state?.isStep) history.back();
 }
 
 for (const button of byId("tabs").children) {
@@ -87,6 +95,7 @@ for (const button of byId("tabs").children) {
   };
 }
 byId("close-details").onclick = () => openDetails();
+byId("later-job").lastElementChild.onclick = () => openDetails({ job: opened.job.later_job, tab: place.tab });
 byId("save-log").onclick = () => attempt(() => saveLog(opened.job));
 byId("save-report").onclick = () => saveText(`${runOf(opened.job)}-report.html`, [opened.report]);
 byId("reload-report").onclick = () => {

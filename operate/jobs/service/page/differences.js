@@ -1,5 +1,6 @@
 // The table of the settings in which the chosen runs differ.
-const NAME_SETTING = "run.name";
+// These say how a run was found, and not how it trains. The service itself sets resume.
+const UNCOMPARED = ["run.name", "resume"];
 
 function formatSetting(value) {
   if (value === undefined) return "–";
@@ -9,7 +10,7 @@ function formatSetting(value) {
 // Returns a row for each setting that differs: its name, and then its value in each run.
 function listDifferences(runs) {
   const names = new Set(runs.flatMap((run) => Object.keys(run.settings)));
-  names.delete(NAME_SETTING);
+  for (const name of UNCOMPARED) names.delete(name);
   const rows = [...names].sort().map((name) => [name, ...runs.map((run) => formatSetting(run.settings[name]))]);
   return rows.filter(([, ...values]) => new Set(values).size > 1);
 }

@@ -8,6 +8,10 @@ function make(tag, properties = {}, ...children) {
   return element;
 }
 
+// A name from another script does not reorder the text around it.
+const isolate = (text) => make("bdi", {}, text);
+const makeWord = () => crypto.getRandomValues(new Uint32Array(4)).join("-");
+
 function makeRow(tag, cells) {
   return make("tr", {}, ...cells.map((cell) => make(tag, {}, ...[cell].flat())));
 }
@@ -95,10 +99,12 @@ function formatDuration(seconds) {
   return hours < 24 ? `${hours} h ${minutes % 60} min` : `${Math.floor(hours / 24)} d ${hours % 24} h`;
 }
 
-function formatAge(time) {
-  const seconds = Date.now() / 1000 - time;
-  if (seconds < 60) return "just now";
-  return `${formatDuration(seconds).split(" ").slice(0, 2).join(" ")} ago`;
+// It names the year only if that is not the present one.
+function formatDate(time) {
+  const date = new Date(1000 * time);
+  const isThisYear = date.getFullYear() === new Date().getFullYear();
+  const rest = isThisYear ? { hour: "2-digit", minute: "2-digit", hourCycle: "h23" } : { year: "numeric" };
+  return date.toLocaleString(undefined, { month: "short", day: "numeric", ...rest });
 }
 
 function formatTime(time) {
@@ -116,7 +122,11 @@ function describeSteps(job) {
   return `${job.stage === "sft" ? "SFT" : "step"} ${formatCount(job.step)}${planned}`;
 }
 
-function describeTime(job) {
-  if (job.started_s === null) return "";
-  return formatDuration((job.ended_s ?? Date.now() / 1000) - job.started_s);
+const describeTime = (job) => (job.time_s === null ? "" : formatDuration(job.time_s));
+const describeAccuracy = (job) => formatShare(job.score ?? job.validation_accuracy);
+
+function describeLaterJob(job) {
+  if (job.later_job === null) return "";
+  if (job.records === "own") return `The later job ${job.later_job} has taken this run's name, so the run is now called ${job.run}.`;
+  return `The later job ${job.later_job} has ${job.records} this run, so the report and the model are shown there.`;
 }

@@ -1,28 +1,48 @@
-// Stops and resumes jobs.
+// Stops and resumes jobs, and moves them to the front of the queue.
 const confirmation = byId("confirm");
 const ORDERS = { waiting: "stop", starting: "stop", running: "stop", failed: "resume", stopped: "resume" };
-const ORDER_LABELS = { stop: "Stop", resume: "Resume", "": "None" };
+const ORDER_LABELS = { stop: "Stop", resume: "Resume", front: "To front", delete: "Delete", "": "None" };
+const ORDER_EFFECTS = {
+  stop: "It can be resumed later, at the end of the queue.",
+  resume: "It waits again, at the end of the queue.",
+  front: "It starts before all other jobs that wait. No running job is stopped for it.",
+};
 
-function showOrder(button, job) {
-  button.value = (job && ORDERS[job.state]) ?? "";
-  setText(button, ORDER_LABELS[button.value]);
-  button.onclick = () => giveOrder(button.value, job);
+function chooseOrders(job) {
+  if (!job) return ["", ""];
+  const first = job.later_job === null ? (ORDERS[job.state] ?? "") : "";
+  if (hasEnded(job)) return [first, "delete"];
+  return [first, job.place > 1 ? "front" : ""];
 }
 
-// Resolves to whether the user agrees.
-function confirmOrder(order, job) {
-  const label = ORDER_LABELS[order];
-  const isOwn = job.submitter === session.user;
-  const isolate = (text) => make("bdi", {}, text);
-  const whose = isOwn ? ["your run "] : [isolate(job.submitter), "'s run "];
-  byId("confirm-question").replaceChildren(`${label} `, ...whose, isolate(job.run), "?");
-  const effect = {
-    stop: ["It can be resumed later, at the end of the queue."],
-    resume: ["It waits again, at the end of the queue."],
-  }[order];
-  if (!isOwn && order === "stop") effect.push(" Its owner will see that ", isolate(session.user), " stopped it.");
-  confirmation.querySelector("p").replaceChildren(...effect);
-  confirmation.querySelector(".primary").textContent = isOwn ? label : `${label} a colleague's job`;
+// Fills the two buttons of a row, or of the panel's header.
+function showOrders(parent, job) {
+  const buttons = [parent.querySelector(".order"), parent.querySelector(".other-order")];
+  chooseOrders(job).forEach((order, index) => {
+    buttons[index].value = order;
+    setText(buttons[index], ORDER_LABELS[order]);
+    buttons[index].onclick = async () => {
+      await attempt(() => (order === "delete" ? deleteJob(job) : giveOrder(order, job)));
+      refreshAll();
+    };
+  });
+}
+
+function nameRun(job) {
+  const whose = job.submitter === session.user ? ["your run "] : [isolate(job.submitter), "'s run "];
+  return [...whose, isolate(job.run)];
+}
+
+// Resolves to whether the user agrees. With `consent`, the user must first tick a box with that text.
+function askUser({ question, effect, label, consent = "" }) {
+  const [button, box] = [confirmation.querySelector(".primary"), byId("consent").querySelector("input")];
+  byId("confirm-question").replaceChildren(...question);
+  byId("confirm-effect").replaceChildren(...effect);
+  setText(byId("consent").querySelector("span"), consent);
+  byId("consent").hidden = !consent;
+  box.checked = false;
+  box.onchange = () => (button.disabled = !box.checked);
+  Object.assign(button, { textContent: label, disabled: Boolean(consent) });
   confirmation.returnValue = "";
   confirmation.showModal();
   return new Promise((resolve) => {
@@ -33,16 +53,21 @@ function confirmOrder(order, job) {
   });
 }
 
+function confirmOrder(order, job) {
+  const isOwn = job.submitter === session.user;
+  const effect = make("p", {}, ORDER_EFFECTS[order]);
+  if (!isOwn && order === "stop") effect.append(" Its owner will see that ", isolate(session.user), " stopped it.");
+  const verb = order === "front" ? "Move" : ORDER_LABELS[order];
+  const question = [`${verb} `, ...nameRun(job), order === "front" ? " to the front?" : "?"];
+  return askUser({ question, effect: [effect], label: isOwn ? verb : `${verb} a colleague's job` });
+}
+
 // A row may move under the pointer at any refresh, so even the stop of one's own job is confirmed.
 async function giveOrder(order, job) {
   const isHarmless = order === "resume" && job.submitter === session.user;
   if (!isHarmless && !(await confirmOrder(order, job))) return;
   // A browser may repeat a request whose connection broke. With this word, the repetition changes nothing.
-  const word = crypto.getRandomValues(new Uint32Array(4)).join("-");
-  await attempt(async () => {
-    const body = { by: session.user, request: word };
-    const changed = await request(`${jobRoute(job.id)}/${order}`, { method: "POST", body });
-    toast(`${changed.run} is ${changed.state}.`);
-  });
-  refreshAll();
+  const body = { by: session.user, request: makeWord() };
+  const changed = await request(`${jobRoute(job.id)}/${order}`, { method: "POST", body });
+  toast(order === "front" ? `${changed.run} is first in the queue.` : `${changed.run} is ${changed.state}.`);
 }

@@ -11,11 +11,12 @@ function listFacts(job) {
     ["Place in the queue", String(job.place ?? "")],
     ["Waiting", job.waiting ?? ""],
     ["Progress", describeSteps(job)],
-    [job.kind === "benchmark" ? "Score" : "Held-out accuracy", formatShare(job.validation_accuracy)],
+    [job.kind === "benchmark" ? "Score" : "Held-out accuracy", describeAccuracy(job)],
     ["Resources", resources.map(([name, amount]) => `${amount} ${name}`).join(", ")],
     ["Submitted", formatTime(job.submitted_s)],
     ["Started", formatTime(job.started_s)],
     ["Ended", formatTime(job.ended_s)],
+    ["Time", describeTime(job)],
     ["Interruptions", String(job.interruptions || "")],
     ["Job", job.id],
     ["Code", job.code],
@@ -42,7 +43,7 @@ function drawFacts(job) {
 async function downloadPolicy(run, checkpoint) {
   const download = await request(`${runRoute(run)}/download`, { method: "POST", query: { checkpoint } });
   make("a", { href: `.${download.path}`, download: download.file }).click();
-  toast(`Downloading ${download.file}, ${formatBytes(download.bytes)}.`);
+  toast(`Downloading ${download.file}, ${formatBytes(download.bytes)}. Unpack it with: tar -xf ${download.file}`);
 }
 
 function drawCheckpoints(job, checkpoints) {
@@ -74,7 +75,7 @@ function forgetOverview() {
 
 async function refreshOverview(job) {
   drawFacts(job);
-  if (job.kind !== "training") return;
+  if (job.kind !== "training" || job.records !== "own") return forgetOverview();
   seenEvents ??= { position: 0, events: [] };
   const seen = seenEvents;
   const { position } = seen;

@@ -11,6 +11,7 @@ SCRIPTS = (
     "place.js",
     "connection.js",
     "orders.js",
+    "housekeeping.js",
     "table.js",
     "plot.js",
     "charts.js",

@@ -11,10 +11,14 @@ const readPageSize = () => (PAGE_SIZES.includes(Number(place.rows)) ? Number(pla
 const readPage = () => (/^[1-9]\d{0,6}$/.test(place.page) ? Number(place.page) : 1);
 
 function explainState(job) {
-  if (job.stopped_by !== null) return `by ${job.stopped_by}`;
+  const later = job.later_job === null ? "" : `${job.records === "continued" ? "continued" : "replaced"} by ${job.later_job}`;
+  return [explainOwnState(job), later].filter(Boolean).join("; ");
+}
+
+function explainOwnState(job) {
+  if (job.stopped_by !== null) return `stopped by ${job.stopped_by}`;
   const reason = hasEnded(job) ? job.message : job.waiting;
-  // The state stands in front of this text already.
-  if (reason) return reason.replace(/^(failed|stopped|waiting) /, "");
+  if (reason) return reason;
   return job.interruptions && !hasEnded(job) ? `interrupted ${job.interruptions}×` : "";
 }
 
@@ -27,24 +31,25 @@ function fillRow(row, job) {
   const find = (selector) => row.querySelector(selector);
   row.dataset.job = job.id;
   fillCell(find(".run button"), job.run, `${job.run}\n${job.id}`);
-  find(".model-link").disabled = job.kind !== "training";
+  const hasRun = job.kind === "training" && job.records === "own";
+  find(".model-link").disabled = !hasRun;
   fillCell(find(".owner"), job.submitter);
   showState(find(".status"), job.state);
-  fillCell(find(".why"), explainState(job));
+  setText(find(".why"), explainState(job));
   setText(find(".place"), String(job.place ?? ""));
   setText(find(".steps span"), job.kind === "benchmark" ? job.kind : describeSteps(job));
   const isUnderWay = Boolean(job.steps) && job.state !== "succeeded";
   Object.assign(find("progress"), { hidden: !isUnderWay, max: job.steps || 1, value: job.step ?? 0 });
-  setText(find(".accuracy"), formatShare(job.validation_accuracy));
-  fillCell(find(".submitted"), formatAge(job.submitted_s), formatTime(job.submitted_s));
+  setText(find(".accuracy"), describeAccuracy(job));
+  fillCell(find(".submitted"), formatDate(job.submitted_s), formatTime(job.submitted_s));
   setText(find(".took"), describeTime(job));
-  showOrder(find(".order"), job);
+  showOrders(row, job);
   for (const button of row.querySelectorAll("[data-tab]")) {
     button.onclick = () => openDetails({ job: job.id, tab: button.dataset.tab });
   }
   const box = find("input");
-  const colour = compared.get(runOf(job))?.colour;
-  Object.assign(box, { disabled: job.kind !== "training", checked: Boolean(colour), className: colour ?? "" });
+  const colour = hasRun ? compared.get(runOf(job))?.colour : undefined;
+  Object.assign(box, { disabled: !hasRun, checked: Boolean(colour), className: colour ?? "" });
   box.setAttribute("aria-label", `Compare ${job.run}`);
   box.onchange = () => chooseRun(runOf(job), box.checked);
 }
@@ -61,9 +66,15 @@ function drawPager(offset, total) {
   setText(byId("range"), total ? `${formatCount(offset + 1)}–${formatCount(last)} of ${formatCount(total)}` : "");
   byId("previous").disabled = offset === 0;
   byId("next").disabled = last >= total;
-  const isFiltered = place.search || place.state;
+  const isFiltered = place.search || place.state || place.user;
   const advice = `No jobs yet. Submit one with: quorum submit cluster.address=${serviceAddress()}`;
   setNote(byId("no-jobs"), total ? "" : isFiltered ? "No job matches." : advice);
+}
+
+function drawOwners(submitters) {
+  const owners = [...new Set([...submitters, place.user])].filter(Boolean);
+  redraw(byId("owners"), owners, () => [new Option("All owners", ""), ...owners.map((owner) => new Option(owner, owner))]);
+  byId("owners").value = place.user;
 }
 
 const serviceAddress = () => new URL(".", location.href).href.replace(/\/$/, "");
@@ -72,10 +83,10 @@ async function refreshTable() {
   const listing = ++latestListing;
   const limit = readPageSize();
   const offset = (readPage() - 1) * limit;
-  const search = place.search.trim();
+  const filters = { search: place.search.trim(), user: place.user };
   const [found, ...counted] = await Promise.all([
-    request("api/jobs", { query: { search, state: place.state, order: "queue", offset, limit } }),
-    ...COUNTED_STATES.map((state) => request("api/jobs", { query: { search, state, limit: 0 } })),
+    request("api/jobs", { query: { ...filters, state: place.state, order: "queue", offset, limit } }),
+    ...COUNTED_STATES.map((state) => request("api/jobs", { query: { ...filters, state, limit: 0 } })),
   ]);
   // The user has asked for other rows meanwhile.
   if (listing !== latestListing) return;
@@ -86,6 +97,7 @@ async function refreshTable() {
   listedJobs = found.jobs;
   drawRows();
   drawPager(offset, found.total);
+  drawOwners(found.submitters);
   COUNTED_STATES.forEach((state, index) => {
     const { total } = counted[index];
     setText(byId("states").querySelector(`[value=${state}] output`), total ? formatCount(total) : "");
@@ -110,6 +122,7 @@ byId("search").addEventListener("input", () => {
   typingTimer = setTimeout(() => changeListing({}), TYPING_MS);
 });
 for (const button of byId("states").children) button.onclick = () => changeListing({ state: button.value });
+byId("owners").onchange = () => changeListing({ user: byId("owners").value });
 byId("page-size").onchange = () => changeListing({ rows: byId("page-size").value });
 byId("previous").onclick = () => changeListing({ page: String(readPage() - 1) });
 byId("next").onclick = () => changeListing({ page: String(readPage() + 1) });

@@ -4,6 +4,7 @@ import io
 import json
 import logging
 import sys
+import time
 
 import pytest
 from rich.console import Console
@@ -53,11 +54,12 @@ def jobs(cluster, monkeypatch, capsys):
 
 
 def test_a_terminal_shows_what_is_going_on(jobs):
-    assert jobs("list", columns=80).out.splitlines() == [
-        "run    submitter  state      resources        step  accuracy     time  id",
-        "done   first      succeeded  -               40/40     0.0 %  0:01:05  done-1",
-        "large  first      running    2 GPUs, 2 CPUs  21/40    62.5 %  0:01:05  large-1",
-        "small  second     waiting    2 CPUs              -         -  0:01:05  small-1",
+    date = time.strftime("%m-%d", time.localtime(1))
+    assert jobs("list", columns=90).out.splitlines() == [
+        "run    submitter  state      resources        step  accuracy     time  date   id",
+        f"done   first      succeeded  -               40/40     0.0 %  0:01:05  {date}  done-1",
+        f"large  first      running    2 GPUs, 2 CPUs  21/40    62.5 %  0:01:05  {date}  large-1",
+        f"small  second     waiting    2 CPUs              -         -  0:01:05  {date}  small-1",
         "",
         f"small is {WAIT}",
     ]
@@ -75,8 +77,9 @@ def test_the_table_fits_80_columns_and_cuts_no_name(jobs, cluster, length):
 
 def test_a_pipe_keeps_its_columns_and_needs_no_log_of_a_job_that_cannot_wait(jobs, cluster):
     cluster.broken = ("done-1/logs", "large-1/logs")
-    said = jobs("list")
-    assert said.out.splitlines() == [
+    said, date = jobs("list"), time.strftime("%Y-%m-%dT%H:%M", time.localtime(1))
+    assert all(line.endswith(date) for line in said.out.splitlines())
+    assert [line.removesuffix(date).rstrip() for line in said.out.splitlines()] == [
         "done-1   SUCCEEDED  0:01:05  /runs/done",
         "large-1  RUNNING    0:01:05  /runs/large",
         f"small-1  RUNNING    0:01:05  /runs/small  {WAIT}",

@@ -36,7 +36,7 @@ def client(run) -> TestClient:
     def find_run(name: str) -> ServedRun:
         if name != run.name:
             raise HTTPException(404, "no such run")
-        return ServedRun(name=name, folder=run, has_ended=True)
+        return ServedRun(name=name, folder=run)
 
     app = FastAPI()
     add_page(app, find_run)
@@ -45,7 +45,7 @@ def client(run) -> TestClient:
 
 
 def plan(run: Path, which: str | None = None) -> PolicyArchive:
-    return plan_archive(ServedRun(name=run.name, folder=run, has_ended=True), which)
+    return plan_archive(ServedRun(name=run.name, folder=run), which)
 
 
 def unpack(content: bytes) -> dict[str, bytes]:

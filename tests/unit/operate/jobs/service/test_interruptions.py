@@ -9,10 +9,10 @@ from contextlib import closing
 
 import pytest
 
+from operate.jobs.service.admission import JobRefused
 from operate.jobs.service.attempts import MAX_FRUITLESS
 from operate.jobs.service.dispatcher import REFUSED_S
 from operate.jobs.service.messages import Order
-from operate.jobs.service.queue import JobRefused
 from operate.jobs.service.store import JobStore, StoreUnusable
 from records.job_driver import LOG, SUCCEEDED
 from tests.support.commands.job_service import PACKAGE, Stepped, wait_until
@@ -91,9 +91,9 @@ def test_a_driver_that_fails_because_ray_is_going_down_is_started_again(service)
     assert service.read("state") == {"job": "starting"}
 
 
-def interrupt(service, times, phase, log=lambda number: ""):
+def interrupt(service, times, phase, record=lambda number: None):
     for number in range(times):
-        service.ray.print("job", log(number))
+        record(number)
         service.tell(job=phase)
         service.ray.restart()
         service.step()
@@ -101,7 +101,7 @@ def interrupt(service, times, phase, log=lambda number: ""):
 
 def test_a_job_that_is_interrupted_again_and_again_at_one_step_ends_with_that_reason(service):
     service.submit("job")
-    interrupt(service, 1 + MAX_FRUITLESS, "holding", lambda number: "step 3/9\n")
+    interrupt(service, 1 + MAX_FRUITLESS, "holding", lambda number: service.ray.record("job", 3))
     reason = "interrupted 5 times in a row without progress; the last time, Ray's head was restarted"
     assert (service.read("state"), service.read("message")) == ({"job": "failed"}, {"job": reason})
     service.queue.resume("job", Order(by="first"))
@@ -110,10 +110,12 @@ def test_a_job_that_is_interrupted_again_and_again_at_one_step_ends_with_that_re
     assert service.read("state") == {"job": "starting"}
 
 
-@pytest.mark.parametrize(("phase", "line"), [("holding", "step {}/99\n"), ("holding", "SFT step {}\n"), ("asking", "")])
-def test_a_job_that_gets_on_or_only_waits_survives_any_number_of_restarts(service, phase, line):
+@pytest.mark.parametrize(
+    ("phase", "file"), [("holding", "metrics.jsonl"), ("holding", "sft_metrics.jsonl"), ("asking", "no rows")]
+)
+def test_a_job_that_gets_on_or_only_waits_survives_any_number_of_restarts(service, phase, file):
     service.submit("job")
-    interrupt(service, 3 * MAX_FRUITLESS, phase, lambda number: line.format(number + 1))
+    interrupt(service, 3 * MAX_FRUITLESS, phase, lambda number: service.ray.record("job", number + 1, file=file))
     assert (service.read("state"), service.read("interruptions")) == ({"job": "starting"}, {"job": 15})
 
 
@@ -188,7 +190,7 @@ def test_the_log_has_every_attempt(service):
 
 def test_a_file_of_a_later_release_or_of_another_program_is_refused(tmp_path):
     with closing(sqlite3.connect(tmp_path / "later.db")) as connection:
-        connection.execute("PRAGMA user_version = 2")
+        connection.execute("PRAGMA user_version = 99")
     (tmp_path / "other.db").write_text(json.dumps(list(range(99))))
     with pytest.raises(StoreUnusable, match="a later release"):
         JobStore(tmp_path / "later.db")

@@ -4,8 +4,11 @@ import pytest
 
 from operate.jobs.service.dispatcher import PARK_S, PREPARE_S
 from operate.jobs.service.messages import Order
-from operate.jobs.service.order import ASIDE_DRIVERS, FRONT_DRIVERS
+from operate.jobs.service.order import ASIDE_DRIVERS, FRONT_DRIVERS, SLOW_DRIVERS, UNRESERVED_DRIVERS
+from records.checkpoint import step_of
+from records.index.collect import checkpoints
 from tests.support.commands.job_service import Stepped
+from tests.support.runs.served_runs import save_checkpoint, write_run
 
 
 @pytest.fixture
@@ -138,3 +141,88 @@ def test_a_resumed_job_goes_to_the_end_of_the_queue(service):
     service.queue.resume("first", Order(by="first"))
     service.step()
     assert service.read("place") == {"first": 2, "second": 1}
+
+
+def test_jobs_that_hold_nothing_run_a_few_at_a_time_and_leave_the_queue_to_the_others(service):
+    scoring = [f"scoring{number}" for number in range(2 * UNRESERVED_DRIVERS)]
+    service.submit(*scoring, reserves=False)
+    service.submit("training")
+    service.tell(training="asking")
+    assert service.ray.list_drivers() == [*scoring[:UNRESERVED_DRIVERS], "training"]
+    assert may(service, "training") == (True, True)
+
+
+def test_long_searches_leave_the_front_of_the_queue_up_to_a_limit(service):
+    searches = [f"search{number}" for number in range(FRONT_DRIVERS)]
+    service.submit(*searches, "training")
+    service.step(PREPARE_S)
+    service.tell(training="asking")
+    assert may(service, "training") == (True, True)
+    service.tell(training="holding")
+    service.submit(*(f"more{number}" for number in range(30)))
+    for _ in range(10):
+        service.step(PREPARE_S)
+    assert len(service.ray.list_drivers()) == 1 + SLOW_DRIVERS + FRONT_DRIVERS
+
+
+@pytest.mark.parametrize("end", ["failed", "stopped"])
+def test_a_benchmark_waits_until_its_run_has_succeeded_also_over_a_resume(service, end):
+    service.submit("training")
+    service.submit("benchmark", after=("training",))
+    service.ray.exit("training", 1) if end == "failed" else service.queue.stop("training", Order(by="first"))
+    service.step()
+    reason = f"waiting for the run training, which has {end}: resume that, or stop this job"
+    assert (service.read("waiting")["benchmark"], service.ray.list_drivers()) == (reason, [])
+    service.queue.resume("training", Order(by="first"))
+    service.step()
+    assert service.ray.list_drivers() == ["training"]
+    service.ray.exit("training", 0)
+    service.step()
+    assert service.ray.list_drivers() == ["benchmark"]
+
+
+def test_a_benchmark_of_a_run_that_is_already_stopped_takes_it_as_it_is(service):
+    service.submit("training")
+    service.queue.stop("training", Order(by="first"))
+    service.step()
+    service.submit("benchmark", after=("training",))
+    assert service.ray.list_drivers() == ["benchmark"]
+
+
+@pytest.mark.parametrize(
+    "named", ["++model.path='RUN@1'", "algo.teacher=RUN/checkpoints/step-000001/policy", "models=[a,'folder:RUN@1']"]
+)
+def test_a_step_that_a_job_names_is_kept_until_that_job_ends(service, named):
+    service.submit("training")
+    run = write_run(service.queue.folder / "runs", "training")
+    service.submit("benchmark", arguments=(named.replace("RUN", str(run)),))
+    for step in (3, 4, 5):
+        save_checkpoint(run, step, {})
+    assert [*map(step_of, checkpoints(run))] == [1, 3, 4, 5]
+    service.ray.exit("benchmark", 0)
+    service.step()
+    save_checkpoint(run, 6, {})
+    assert [*map(step_of, checkpoints(run))] == [4, 5, 6]
+
+
+def test_a_job_waits_for_a_step_that_is_not_saved_yet_which_is_then_kept(service):
+    service.submit("training")
+    run = write_run(service.queue.folder / "runs", "training")
+    service.submit("benchmark", arguments=(f"model.path={run}@3",))
+    assert service.read("waiting")["benchmark"] == "waiting for step 3 of the run training"
+    for step in range(3, 8):
+        save_checkpoint(run, step, {})
+        service.step()
+    assert ([*map(step_of, checkpoints(run))], service.ray.list_drivers()) == ([3, 5, 6, 7], ["training", "benchmark"])
+
+
+def test_a_job_at_the_front_passes_all_that_wait_but_not_one_that_was_running(service):
+    service.submit("running", "second", "third", "fourth", "fifth", "urgent")
+    service.tell(running="holding", second="asking")
+    service.queue.move_to_front("urgent", Order(by="first"), ["running"])
+    service.step()
+    service.tell(urgent="asking")
+    assert (may(service, "urgent"), may(service, "second")) == ((True, True), (False, False))
+    service.ray.restart()
+    service.step()
+    assert service.ray.list_drivers() == ["running", "urgent", "second"]

@@ -152,7 +152,7 @@ def test_the_list_shows_places_and_a_waiting_job_says_that_first(served, run, mo
     served.await_driver("next-1")
     served.ray.tell("next-1", "asking", resources={"CPU": 2.0}, reason="2 CPUs, held by running-1")
     served.await_state("next-1", "waiting")
-    assert run("list").out.splitlines()[1].endswith("/runs/next     waiting for 2 CPUs, held by running-1  place 1")
+    assert "/runs/next     waiting for 2 CPUs, held by running-1  place 1  20" in run("list").out.splitlines()[1]
     assert run("status", "next").out.splitlines()[1:3] == ["state    waiting", "place    1"]
     assert json.loads(run("status", "next", "--json").out)["address"] == f"{served.address}/runs/next"
     monkeypatch.setattr(sys.stdout, "isatty", lambda: True)
@@ -194,13 +194,29 @@ def test_a_program_submits_follows_stops_and_resumes(served):
     assert job.resume().place == 1
     served.run(job.id)
     served.ray.print(job.id, "step 7/7  greedy EX 50.0 %\n")
+    served.ray.record(job.id, 7, {"eval/greedy_ex": 0.5})
     served.finish(job.id)
     assert (job.wait().step, job.status().validation_accuracy) == (7, 0.5)
     assert job.log().endswith("step 7/7  greedy EX 50.0 %\n")
 
 
+def test_a_used_name_is_submitted_afresh_by_command_and_by_program_and_its_owner_is_named(served, run):
+    def finish(job):
+        served.run(job)
+        served.ray.record(job, 1)
+        served.finish(job)
+
+    finish(served.submit("mine", submitter="second")["id"])
+    assert "holds a run of second" in run("submit", *OWN, code=1).err
+    said = run("submit", "--afresh", *OWN)
+    assert "the earlier run mine of second is now called mine-old1" in said.err
+    finish(said.out.strip())
+    assert quorum.submit(*OWN, afresh=True).address == f"{served.address}/runs/mine"
+    assert sorted(folder.name for folder in served.folder.glob("runs/mine*")) == ["mine-old1", "mine-old2"]
+
+
 def test_a_program_needs_force_for_a_colleagues_job(served):
-    job = Job(served.address, "huge-1", served.submit("huge", submitter="second")["path"])
+    job = Job(served.address, served.submit("huge", submitter="second")["id"])
     with pytest.raises(quorum.QuorumError, match="a job of second"):
         job.stop()
     assert job.stop(force=True).state == "stopped"
