@@ -19,6 +19,7 @@ from conf.schema.benchmark import BenchmarkConfig
 from conf.schema.learner import PretrainedModel
 from conf.terminal import say
 from records.carried import read_carried
+from records.sources import PROMPT, read_sources
 from rollout.errors import RolloutError
 from selection.carried import Carried
 from selection.lookup import Lookup, read_lookup
@@ -36,7 +37,8 @@ def carried_by(path: str | None, revision: str | None = None, *, agent: bool = F
     if path is None:
         return None
     place = Path(path)
-    if not place.exists():
+    # A run's config.yaml has only its latest prompt, and a checkpoint has the one of its own step.
+    if not place.exists() or (place.is_dir() and sum(one.name == PROMPT for one in read_sources(place)) > 1):
         from records.model_folder import model_folder  # slow imports, which only RUN@STEP and the hub need
 
         try:
@@ -96,6 +98,11 @@ def describe_carried(entry: Mapping[str, Any] | None) -> str:
         which = "prompt, environment and token budget" if plays else "prompt, sampling and repair"
         return f"{which} as the model carries them"
     return f"settings other than the model carries: {', '.join(other)}"
+
+
+def describe_step(step: int | None) -> str:
+    """The words that name the scored checkpoint after a model or its questions; '' for any other model."""
+    return "" if step is None else f", checkpoint of step {step}"
 
 
 def _typed(value: object) -> str:

@@ -144,6 +144,8 @@ class Predictions:
     source: str
     """Where the predictions come from, for reports."""
     predictions: tuple[Prediction, ...]
+    step: int | None = None
+    """The step of the checkpoint that answered; None if the model is no checkpoint of a run."""
     start_s: float = 0.0
     """Seconds until the engines were ready, including imports and Ray; 0 without engines."""
     queue_s: float = 0.0

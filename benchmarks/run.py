@@ -246,6 +246,7 @@ def _summary(
         "benchmark": benchmark.name,
         "data": questions.name,
         "source": predictions.source,
+        "step": predictions.step,
         "selection": config.selection,
         "limit": config.limit,
         "refuted": refuted_share(scored, benchmark.metrics[0]) if config.refute else None,

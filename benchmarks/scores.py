@@ -9,7 +9,7 @@ from pathlib import Path
 from statistics import fmean
 from typing import Any
 
-from benchmarks.carried import describe_carried
+from benchmarks.carried import describe_carried, describe_step
 from benchmarks.carriers import Predictions, ScoredQuestion, Table
 from benchmarks.generation.incomplete import count_incomplete, describe_incomplete
 from benchmarks.repair.figures import describe_repair
@@ -109,8 +109,9 @@ def show(summary: Summary, metrics: Sequence[str], output: Path, tables: Sequenc
     parts = {"all": summary["totals"], **summary["by_level"]}
     width = max(map(len, metrics))
     head = "".join(f"{name} ({part['questions']})".rjust(20) for name, part in parts.items())
+    asked = f"{summary['questions']} questions, selection {summary['selection']}, n={summary['n']}"
     lines = [
-        f"{summary['data']}: {summary['questions']} questions, selection {summary['selection']}, n={summary['n']}",
+        f"{summary['data']}: {asked}{describe_step(summary.get('step'))}",
         " " * width + head,
     ]
     for metric in metrics:

@@ -5,6 +5,7 @@ Nothing about a machine is carried: no engine, no path, no database.
 """
 
 import json
+import re
 from pathlib import Path
 
 from pydantic import ValidationError
@@ -12,7 +13,7 @@ from pydantic import ValidationError
 from conf.errors import first_line
 from conf.output import replace_text
 from conf.schema.root import TrainConfig
-from records.checkpoint import MERGED, POLICY
+from records.checkpoint import MANIFEST, MERGED, POLICY, step_of
 from records.files import RecordsDamaged
 from records.run_folder import CHECKPOINTS, CONFIG
 from records.run_settings import RunSettings, read_settings
@@ -23,6 +24,7 @@ from selection.weighing import CANDIDATES, SIGNALS, start_weights
 CARRIED = "quorum.json"
 SOURCE = ".checkpoint"
 """In the merged weights of a read-only checkpoint, which lie in a cache: the path of that checkpoint."""
+_STEP = re.compile(r"step-\d+")
 
 
 def read_carried(place: Path) -> Carried | None:
@@ -93,6 +95,12 @@ def find_checkpoint(folder: Path) -> Path:
         return Path(json.loads((folder / SOURCE).read_bytes()))
     except (OSError, ValueError, TypeError):
         return folder
+
+
+def find_step(folder: Path) -> int | None:
+    """The step of the checkpoint whose policy or merged weights `folder` is; None for any other model."""
+    checkpoint = find_checkpoint(folder.resolve())
+    return step_of(checkpoint) if (checkpoint / MANIFEST).is_file() and _STEP.fullmatch(checkpoint.name) else None
 
 
 def _read_file(file: Path) -> Carried:

@@ -26,7 +26,7 @@ from benchmarks.agent.play import play
 from benchmarks.agent.scoring import score_episodes
 from benchmarks.agent.verdicts import gather_totals, make_verdict
 from benchmarks.answers import floor_figures
-from benchmarks.carried import apply_carried, describe_carried
+from benchmarks.carried import apply_carried, describe_carried, describe_step
 from benchmarks.carriers import BenchmarkError
 from benchmarks.folder import SCORES, held, refuse_results, write_whole
 from benchmarks.questions import load_jsonl
@@ -53,7 +53,7 @@ def measure(config: AgentBenchmark) -> int:
             "these questions need a user who answers: measure an agent with environment.interactive=true"
         )
     with held(config.output) as output:
-        records, per_second = play(config, questions.questions, output)
+        records, per_second, step = play(config, questions.questions, output)
         tasks = [question.task for question in questions.questions]
         scored = score_episodes(config, tasks, records)
         found = summary(scored, floors(tasks))
@@ -62,9 +62,10 @@ def measure(config: AgentBenchmark) -> int:
         found["cut"] = sum(one["ended"] == "length" for one in episodes)
         found["token_audit"] = _sum_audits(records)
         found |= floor_figures(questions)[0]
-        about = {"benchmark": "agent", "data": questions.name, "source": config.model.source}
+        about = {"benchmark": "agent", "data": questions.name, "source": config.model.source, "step": step}
         found |= {"constrained": config.constrained, "carried": carried}
-        title = f"{config.model.source} as an agent{', with constrained calls' if config.constrained else ''}"
+        calls = ", with constrained calls" if config.constrained else ""
+        title = f"{config.model.source} as an agent{calls}{describe_step(step)}"
         write_whole(output / "config.yaml", make_yaml_relative(to_yaml(config), output))
         write_whole(output / "report.html", page(found, scored, records, title=title))
         verdicts = map(make_verdict, scored, records)

@@ -23,6 +23,7 @@ from conf.schema.agent import AgentBenchmark
 from conf.schema.learner import PretrainedModel
 from conf.schema.rollout import RolloutConfig, SamplingConfig
 from conf.terminal import say
+from records.carried import find_step
 from records.digests import split_digest
 from records.model_folder import model_folder
 from rollout.carriers import Group, Prompt
@@ -37,10 +38,14 @@ from rollout.token_audit import TokenAudit
 from rollout.tools.calls import call_structure, descriptions
 
 
-def play(config: AgentBenchmark, questions: Sequence[Question], output: Path) -> tuple[list[Record], float | None]:
-    """The records of all questions, and how many episodes were played in a second. Raises BenchmarkError."""
+def play(
+    config: AgentBenchmark, questions: Sequence[Question], output: Path
+) -> tuple[list[Record], float | None, int | None]:
+    """The records of all questions, how many episodes were played in a second, and the step of the model if it is a
+    checkpoint. Raises BenchmarkError.
+    """
     try:
-        identity, play_missing = _choose_player(config)
+        identity, step, play_missing = _choose_player(config)
         off = () if config.environment.repair else ("repair",)  # an output names only what is in use
         made_with = {
             **identity,
@@ -57,25 +62,25 @@ def play(config: AgentBenchmark, questions: Sequence[Question], output: Path) ->
             missing = [question for question in questions if question.position not in progress.done]
             seconds = play_missing(missing, progress, output) if missing else 0.0
             records = [progress.done[question.position] for question in questions]
-            return records, speed([progress.done[question.position] for question in missing], seconds)
+            return records, speed([progress.done[question.position] for question in missing], seconds), step
     except RolloutError as error:
         raise BenchmarkError(f"{error}; the same command continues") from error
 
 
 def _choose_player(
     config: AgentBenchmark,
-) -> tuple[dict[str, Any], Callable[[Sequence[Question], Progress, Path], float | None]]:
-    """What identifies the model, and the function that lets it play and returns the seconds, if they are known."""
+) -> tuple[dict[str, Any], int | None, Callable[[Sequence[Question], Progress, Path], float | None]]:
+    """What identifies the model, its step, and the function that lets it play and returns the seconds, if known."""
     if config.model.path is None:
         from benchmarks.agent.hosted import play_hosted  # a policy needs no HTTP client
 
-        return {"model": config.model.source}, partial(play_hosted, config)
+        return {"model": config.model.source}, None, partial(play_hosted, config)
     with listening(Lines(say)):
         folder = model_folder(PretrainedModel(path=config.model.path, revision=config.model.revision))
     length = config.engine.max_model_len or config.prompt.max_tokens + config.sampling.max_tokens
     check_context(folder, check_model_folder(folder), length)
     identity = {"model": folder_identity(folder), **template_identity(folder, config.prompt)}
-    return identity, partial(_play_missing, config, folder, length=length)
+    return identity, find_step(folder), partial(_play_missing, config, folder, length=length)
 
 
 def speed(played: Sequence[Record], seconds: float | None) -> float | None:

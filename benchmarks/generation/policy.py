@@ -25,6 +25,7 @@ from conf.schema.learner import PretrainedModel
 from conf.schema.rollout import RolloutConfig, SamplingConfig
 from conf.schema.stages import ClusterConfig
 from conf.terminal import say, visible
+from records.carried import find_step
 from records.model_folder import model_folder
 from rollout.carriers import Group, Prompt
 from rollout.cluster import local_ray
@@ -83,7 +84,12 @@ def generate(config: BenchmarkConfig, questions: Sequence[Question], output: Pat
                 ) from error
         predictions = progress.predictions(questions, thinking=config.prompt.thinking)
     return Predictions(
-        source=config.model.path, predictions=predictions, start_s=start_s, queue_s=waited_s, seconds=seconds
+        source=config.model.path,
+        step=find_step(folder),
+        predictions=predictions,
+        start_s=start_s,
+        queue_s=waited_s,
+        seconds=seconds,
     )
 
 

@@ -8,7 +8,7 @@ from typing import Any
 
 from markupsafe import Markup
 
-from benchmarks.carried import describe_carried
+from benchmarks.carried import describe_carried, describe_step
 from benchmarks.carriers import ScoredQuestion, Table
 from benchmarks.folder import write_whole
 from benchmarks.repair.figures import describe_repair, repaired_answers
@@ -92,7 +92,8 @@ def _mean(interval: Mapping[str, float] | None) -> float | None:
 def _lead(summary: Mapping[str, Any]) -> str:
     n, seconds = summary["n"], summary["seconds"]["score"]
     voting = f"{n} candidates a question, selection {summary['selection']}" if n > 1 else "one answer each"
-    parts = [f"{summary['questions']} questions", f"answers from {summary['source']}", voting]
+    source = f"answers from {summary['source']}{describe_step(summary.get('step'))}"
+    parts = [f"{summary['questions']} questions", source, voting]
     if summary["limit"]:
         parts.append("only the first questions of the set, so no benchmark number")
     tokens = summary["tokens"]

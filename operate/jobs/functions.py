@@ -4,13 +4,13 @@ They travel among the job's inputs if the trainer service takes those, and other
 travels with the modules and packages beside it that it imports. Installed packages and data files do not travel.
 """
 
-import ast
 import os
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from dataclasses import replace
 from pathlib import Path
 
 from conf.errors import ConfigError
+from conf.function_files import SENT_FOLDER, list_sources
 from conf.functions import FunctionSpec, parse_function
 from conf.load import quoted
 
@@ -47,40 +47,9 @@ def pack_functions(entries: Sequence[str], folder: Path = Path()) -> tuple[dict[
     files, packed = {}, []
     for number, spec in enumerate(map(parse_function, entries)):
         if (file := spec.find_file()) is not None:
-            root, place = spec.split_source()[0], Path(FOLDER, str(number))
-            for source in _list_sources(root, Path(os.path.abspath(file))):
+            root, place = spec.split_source()[0], Path(SENT_FOLDER, str(number))
+            for source in list_sources(root, Path(os.path.abspath(file))):
                 files[place / source.relative_to(root)] = source
             spec = replace(spec, source=str(folder / place / os.path.relpath(spec.source, root)))
         packed.append(str(spec))
     return files, write_setting(packed)
-
-
-def _list_sources(root: Path, first: Path) -> set[Path]:
-    found: set[Path] = set()
-    waiting = [first]
-    while waiting:
-        file = waiting.pop()
-        if file in found or not file.is_file() or not file.is_relative_to(root):
-            continue
-        found.add(file)
-        packages = (root / folder for folder in file.relative_to(root).parents[:-1])
-        waiting += [package / "__init__.py" for package in packages]
-        for module in _list_imports(root, file):
-            waiting += [Path(f"{module}.py"), module / "__init__.py"]
-    return found
-
-
-def _list_imports(root: Path, file: Path) -> Iterator[Path]:
-    """Where each module that the file may import would lie, without an ending. Raises ConfigError."""
-    try:
-        tree = ast.parse(file.read_bytes(), file.name)
-    except (OSError, SyntaxError, ValueError) as error:
-        raise ConfigError(f"reward.functions: {file} cannot be sent: {error}") from error
-    for node in ast.walk(tree):
-        if isinstance(node, ast.Import):
-            yield from (root.joinpath(*alias.name.split(".")) for alias in node.names)
-        elif isinstance(node, ast.ImportFrom):
-            start = file.parents[: node.level][-1] if node.level else root
-            module = start.joinpath(*(node.module or "").split("."))
-            yield module
-            yield from (module / alias.name for alias in node.names)

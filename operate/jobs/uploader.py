@@ -13,10 +13,10 @@ from pathlib import Path
 import httpx
 
 from conf.errors import ConfigError
+from conf.readers import READERS, find_readers
 from conf.terminal import say
 from conf.web import service_connection
 from conf.web.service_connection import CONNECT_S, SILENCE_S, ServiceRefused, ServiceUnavailable
-from operate.jobs.readers import READERS, find_readers
 from operate.jobs.sent_files import FileChanged, SentFile, hash_file
 from operate.jobs.service.messages import MissingFiles, WantedFiles
 from operate.jobs.service_client import LAY_OUT_S, ServiceClient

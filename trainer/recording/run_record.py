@@ -44,6 +44,7 @@ from trainer.prepared.late import LateCheck
 from trainer.prepared.sample import MANY, has_many_scripts
 from trainer.recording.last_lines import describe_result, name_curve, name_report, suggest_question
 from trainer.recording.recipe_rate import write_recipe_rate
+from trainer.recording.sources import keep_sources, with_lasting_functions
 from trainer.sft.begun import BegunStage
 
 logger = logging.getLogger(__name__)
@@ -95,7 +96,9 @@ class RunRecord:
             write_recipe_rate(self._config, self._folder.path)
         if self._config.resume == "auto":
             self._folder.rewind(self._resumed.state.step if self._resumed else None)
-        self._entry = Registration(self._config, self._folder.path, self._parent)
+        self._keep_sources()
+        saved = with_lasting_functions(self._config, self._folder.path)
+        self._entry = Registration(saved, self._folder.path, self._parent)
         write_segments(self._folder.path, segments)
         if self._parent is not None:
             write_parent(self._folder.path, self._parent)
@@ -103,13 +106,16 @@ class RunRecord:
             mark_model(Path(self._config.model.path), self._folder.path)
         if self._stage is not None:  # first: the earlier config.yaml may be all that names the stage
             self._stage.write(self._folder.path)
-        self._folder.write_config(to_yaml(self._config))
+        self._folder.write_config(to_yaml(saved))
         self._entry.add_data(tasks)
         self._examples = (*tasks.heldout, *tasks.train, *tasks.sft)
         if self._config.data.type == "jsonl" and find_project(self._folder.path):
             own = (*tasks.sft, *tasks.train, *tasks.heldout, *tasks.unanswerable)
             write_questions(self._folder.path, (task for task in own if task.source != GROWN))
         self._folder.write_dropped(self._dropped)
+
+    def _keep_sources(self) -> None:
+        keep_sources(self._config, self._folder.path, self._resumed.state.step if self._resumed else 0)
 
     def keep_parent(self, checkpoint: Path) -> None:
         """Before `begin`: the checkpoint of another run from which this one starts."""
@@ -179,6 +185,8 @@ class RunRecord:
         """
         if not self.begun:
             self._write_run(segments)
+        elif data is not None:  # GRPO imports the functions now, and the SFT stage may have taken hours
+            self._keep_sources()
         if data is not None:
             self._cut = [one for prompts in data.cut.values() for one in prompts]
             self._databases = {prompt.task.id: prompt.task.db_id for prompt in data.heldout}

@@ -19,6 +19,7 @@ from conf.schema.root import TrainConfig
 from conf.schema.stages import EvaluationConfig, PipelineConfig
 from records.checkpoint import Checkpoint
 from records.comparable import SAMPLED, select_comparable
+from records.digests import digest_of
 from records.files import Json, read_rows
 from records.heldout import HELDOUT, METRICS, read_evaluations
 from records.identity import Facts, name_contents
@@ -30,11 +31,13 @@ from trainer.learner.spec import LEARNER, META, read_saved
 STEPS, UPDATES, UPDATE_DTYPE = "pipeline.steps", "algo.updates_per_step", "learner.update_dtype"
 TASKS, CANDIDATES, CONTEXT = "evaluation.tasks", "evaluation.n", "rollout.engine.max_model_len"
 VALIDATION_SET = "the validation set's digest"
+OWN_PROMPT = "the own prompt's digest"
 ANOTHER_SET = "another"
 """Replaces that digest in the segments whose validation set cannot be made again."""
 OF_RATE = ("learner.learning_rate", "learner.schedule", "learner.warmup_steps")
 OF_GREEDY = (
     VALIDATION_SET,
+    OWN_PROMPT,
     "evaluation.instances",
     "rollout.sampling.max_tokens",
     CONTEXT,
@@ -42,7 +45,7 @@ OF_GREEDY = (
     "reward.format.strict",
     *(f"reward.execution.budget.{name}" for name, _ in flat(BudgetConfig().model_dump(exclude={"wall_s"}))),
 )
-"""What may change on a resume, and decides whether a greedy answer is right. The prompt may not change."""
+"""What may change on a resume, and decides whether a greedy answer is right."""
 OF_SAMPLED = ("evaluation.temperature", "evaluation.selection", "rollout.sampling.top_p", "rollout.sampling.top_k")
 _SECTIONS = {
     "algo": AlgoConfig,
@@ -78,9 +81,10 @@ def extend_segments(run: Path, resumed: Checkpoint, config: TrainConfig, validat
     values = config.model_dump(mode="json")
     settings = _select_settings(values, validation)
     earlier = [segment for segment in read_segments(run) if segment.step < step]
-    if not earlier:
-        saved = read_config(run) if (run / CONFIG).is_file() else values
-        earlier = [Segment(settings=_select_settings(saved, validation))]
+    saved = _select_settings(read_config(run) if (run / CONFIG).is_file() else values, validation)
+    # A segment that lacks the prompt's digest had the prompt of config.yaml.
+    earlier = [replace(one, settings={OWN_PROMPT: saved[OWN_PROMPT]} | one.settings) for one in earlier]
+    earlier = earlier or [Segment(settings=saved)]
     is_same_size = earlier[-1].settings[TASKS] == settings[TASKS]
     if not validation.is_comparable or (is_same_size and _has_asked_others(run, earlier[-1].step, step, validation)):
         earlier = [replace(segment, settings=segment.settings | {VALIDATION_SET: ANOTHER_SET}) for segment in earlier]
@@ -124,6 +128,7 @@ def _select_settings(config: Json, validation: Validation) -> dict[str, Any]:
     defaults = {name: section().model_dump(mode="json") for name, section in _SECTIONS.items()}
     values = dict(flat(defaults)) | dict(flat(config))
     values[VALIDATION_SET] = validation.facts[name_contents("held-out")].value
+    values[OWN_PROMPT] = digest_of([values.get("prompt.system"), values.get("prompt.user")])
     values[TASKS] = min(validation.questions, values[TASKS] or validation.questions)
     values["evaluation.instances"] = values["evaluation.instances"] or values["reward.execution.instances"]
     if values.get("environment.type", "none") == "none":  # only an episode can fill the context

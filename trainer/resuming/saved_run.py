@@ -34,6 +34,9 @@ from trainer.learner.spec import LEARNER, META, read_saved
 
 logger = logging.getLogger(__name__)
 
+OWN_TEXTS = ("prompt.system", "prompt.user")
+"""A user may edit these between two parts of a run, but not change between them and a template's."""
+
 
 class ResumeRefused(QuorumError):
     """The run was made from other inputs. The message has a line for each difference."""
@@ -64,7 +67,9 @@ class Saved:
     def check(self, now: Facts, learner: LearnerConfig) -> None:
         """Raises ResumeRefused when a fact that both have differs."""
         shape = _learner_facts(learner.zero_stage, learner.ranks, learner.lora.rank)
-        unchecked = DATA_FACTS if self.outdated else ()
+        unchecked: tuple[str, ...] = DATA_FACTS if self.outdated else ()
+        if _has_own_texts(self.facts) and _has_own_texts(now):  # each checkpoint carries its own
+            unchecked += OWN_TEXTS
         compared = {name: fact for name, fact in self.facts.items() if name not in unchecked}
         found = differences(compared, {**now, **shape})
         if found:
@@ -122,6 +127,10 @@ def saved(run: Path, checkpoint: Checkpoint | None) -> Saved | None:
         known = _without_identity(checkpoint) if checkpoint else {}
         return Saved(where=where, facts=known | learner, whole=False, outdated=True)
     return Saved(where=where, facts=identity.facts | learner, whole=True, outdated=identity.outdated)
+
+
+def _has_own_texts(facts: Facts) -> bool:
+    return any(name in facts and facts[name].value != "null" for name in OWN_TEXTS)
 
 
 def _read_checkpoint_identity(checkpoint: Checkpoint) -> Identity | None:

@@ -23,8 +23,8 @@ from pydantic import TypeAdapter, ValidationError
 
 from conf.errors import QuorumError, first_line
 from conf.output import move_into_place, write_folder
+from conf.readers import READERS, Readers
 from conf.web.guard import BODY_TIMEOUT_S
-from operate.jobs.readers import READERS, Readers
 from operate.jobs.service.messages import Digest, FileStamp, Label, Submission
 
 MAX_UPLOAD_BYTES = 32 * 2**30

@@ -11,8 +11,9 @@ from types import SimpleNamespace
 import httpx
 import pytest
 
+from conf import readers
 from conf.web.service_connection import ServiceConnection, ServiceRefused, ServiceUnavailable
-from operate.jobs import readers, uploader
+from operate.jobs import uploader
 from operate.jobs.sent_files import FileChanged, hash_file
 from operate.jobs.service.unused_inputs import find_unused_inputs, remove_unused_inputs
 from operate.jobs.service.uploads import SPARE_BYTES

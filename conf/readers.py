@@ -1,4 +1,4 @@
-"""Who may read a submitted file, so that its copy on the trainer service is no more open than the file itself."""
+"""Who may read a file, so that its copy in a run or on the trainer service is no more open than the file itself."""
 
 import grp
 import stat
@@ -7,7 +7,7 @@ from pathlib import Path
 from pydantic import BaseModel
 
 READERS = ".readers.json"
-"""The entry in a list of inputs whose file maps each other entry to its `Readers`."""
+"""The entry in a job's list of inputs whose file maps each other entry to its `Readers`."""
 
 
 class Readers(BaseModel):
