@@ -68,7 +68,7 @@ def prepare_tasks(config: TrainConfig) -> tuple[TrainConfig, TaskSet]:
         config, inputs = with_selector(config, inputs, SilentConsole())
     config, inputs = with_database(config, inputs)
     config = located(config, inputs)
-    return config, checked(config, inputs.tasks)
+    return config, checked(config, inputs.tasks, sft_alone=True)
 
 
 def write_answers(tasks: TaskSet, config: TrainConfig) -> TaskSet:

@@ -72,6 +72,7 @@ def open_scorer(config: RewardConfig) -> Iterator[Scorer]:
 
     See `Scorer` for the rest.
     """
+    config = config.freeze_clock()
     with ExecutorPool(config.server.executors) as pool:
         memory = None
         if config.memory.enabled:

@@ -4,7 +4,7 @@ Scoring and the check before a run use the same rule. Pure: the gold queries wer
 """
 
 from collections.abc import Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import Literal
 
 from rewards.answers.equality import agrees_with_gold
@@ -45,14 +45,16 @@ class GoldCheck:
     """One for each gold, None for usable ones. Empty when no gold could be executed."""
     empty: bool = field(default=False, compare=False)
     """A usable gold returns no rows, or only 0 and NULL, on every instance that decides, as many wrong queries do."""
+    rowless: bool = field(default=False, compare=False)
+    """A usable gold returns no rows on every instance that decides, or the known answer that decides has none."""
 
 
 def checked_task(task: SqlTask, golds: Sequence[Gold], order_dependent: OrderDependent) -> tuple[GoldCheck, list[Gold]]:
     """Like `checked`, for a task that may have a known answer. Alone, the answer needs no gold. Beside golds, one of
     them must find it.
     """
-    if task.answer_only:
-        return GoldCheck(usable=True), []
+    if task.answer is not None and task.answer_only:
+        return GoldCheck(usable=True, rowless=not task.answer.rows), []
     check, counting = checked(golds, order_dependent)
     ran = [gold.executions[0].rows for gold in golds if gold.usable]
     if (
@@ -86,9 +88,9 @@ def checked(golds: Sequence[Gold], order_dependent: OrderDependent) -> tuple[Gol
         ), []
     scored = order_dependent == "score"
     empty = any(all(map(is_trivial, gold.executions)) for gold in counting)
-    return GoldCheck(
-        usable=True, order_dependent=shaky and scored, order_unknown=unknown and scored, faults=faults, empty=empty
-    ), counting
+    rowless = any(not any(execution.rows for execution in gold.executions) for gold in counting)
+    check = GoldCheck(usable=True, order_dependent=shaky and scored, order_unknown=unknown and scored, faults=faults)
+    return replace(check, empty=empty, rowless=rowless), counting
 
 
 def _fault(gold: Gold, order_dependent: OrderDependent) -> GoldFault | None:

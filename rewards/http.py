@@ -139,6 +139,7 @@ def run(config: RewardHttpConfig) -> int:
     check_port(config.host, config.port, host_setting="host=", port_setting="port=")
     if config.port == 0:  # the access control needs the number before the proxy listens
         config = config.model_copy(update={"port": reserve_port()})
+    config = config.model_copy(update={"reward": config.reward.freeze_clock()})  # also for actors that start later
     os.environ.update(variables(config))
     extend_proxy_timeouts()
     start_private_ray(os.cpu_count() or 1, metrics=True)

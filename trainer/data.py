@@ -32,6 +32,7 @@ from trainer.prepared.gold_checks import check_tasks, drop_unjudged
 from trainer.prepared.preparer import QuestionPreparer
 from trainer.prepared.prompts import PromptMaker
 from trainer.prepared.sample import Sample, enlarge_sample
+from trainer.prepared.validation import drop_rowless, omit_repeated_questions
 from trainer.sft.arms import taught
 from trainer.sft.episodes import add_episodes
 from trainer.sft.gold_tokens import GoldTokens
@@ -86,7 +87,7 @@ class PreparedData:
         return self.deferred.find_prompt(task)
 
 
-def checked(config: TrainConfig, tasks: TaskSet, sample: Sample | None = None) -> TaskSet:
+def checked(config: TrainConfig, tasks: TaskSet, sample: Sample | None = None, *, sft_alone: bool = False) -> TaskSet:
     """The tasks whose database can be read and whose gold queries can be used, and what is left out, with the reason.
     Training tasks are checked with the run's reward, held-out tasks with the rule of evaluations, and SFT tasks with
     that rule on the primary database. So runs with different rewards share one SFT stage.
@@ -94,8 +95,9 @@ def checked(config: TrainConfig, tasks: TaskSet, sample: Sample | None = None) -
     An SFT task that is no training task and has a trace is imitated by this trace, so its gold query need not run.
     The turns of conversations are changed as data.arm says. Raises DataError when no training task remains, and for
     tasks that need an agent in a run without one. With a `sample`, most training tasks stay `unchecked`.
+    `sft_alone`: no GRPO follows.
     """
-    given = tasks
+    given, tasks = tasks, omit_repeated_questions(tasks, config)
     check_responses((*tasks.sft, *tasks.train, *tasks.heldout), config)
     replays = config.environment.type == "sql_agent" and config.sft.scripts == "short"
     tasks, teacher_calls = take_teacher_calls(tasks) if replays else (tasks, {})
@@ -109,10 +111,12 @@ def checked(config: TrainConfig, tasks: TaskSet, sample: Sample | None = None) -
             shown = _check([learned[task.id] for task in tasks.sft if task.id in learned], config, rule, pool)
         else:
             train = shown = _check(tuple(learned.values()), config, config.reward, pool)
-        train = drop_unjudged(train, config, pool)
+        train = drop_unjudged(train, config, pool, rewarded=() if sft_alone else {task.id for task in tasks.train})
         if sample is not None and sample.training_rows is None and _lacks_a_source(tasks.train, train):
-            return checked(config, given, enlarge_sample(sample, given))  # only more tasks can tell whether any remains
+            # Only more tasks can tell whether any remains.
+            return checked(config, given, enlarge_sample(sample, given), sft_alone=sft_alone)
         heldout = _check(tasks.heldout, config, evaluation_reward(config.reward, config.evaluation.instances), pool)
+        heldout = drop_rowless(heldout, config.data)
         good = {task.id: task for task in shown.tasks}
         answers = plain_answers([good[task.id] for task in imitated if task.id in good], config, pool)
         histories = plain_answers([task for task in heldout.tasks if task.dialog], config, pool)
@@ -127,18 +131,20 @@ def checked(config: TrainConfig, tasks: TaskSet, sample: Sample | None = None) -
     unusable = {entry.id: entry for entry in (*train.dropped, *shown.dropped)}
     dropped = (*tasks.dropped, *unusable.values(), *heldout.dropped)
     trained = [good[task.id] for task in tasks.train if task.id in good]
+    reasons = (*given.dropped, *unusable.values(), *dropped)  # those of validation questions come last
     only_imitated = not tasks.train and any(task.transcript for task in sft)  # check_inputs allows it for SFT alone
     found = replace(
         tasks,
         sft=sft,
-        train=() if only_imitated else _remaining(trained, len(tasks.train) or len(given.train), dropped),
+        train=() if only_imitated else _remaining(trained, len(tasks.train) or len(given.train), reasons),
         heldout=_in_plain_form(heldout.tasks, histories),
         dropped=dropped,
         traces=traces,
     )
     found = add_episodes(found, config, teacher_calls)
     used = (*found.train, *found.sft) if config.sft.enabled else found.train
-    _warn_of_empty(used, train.empty | (shown.empty - first.keys()), "training questions")
+    unrewarded = {entry.id for entry in train.dropped if entry.reason == "gold without rows"}
+    _warn_of_empty(used, (train.empty | (shown.empty - first.keys())) - unrewarded, "training questions")
     _warn_of_empty(found.heldout, heldout.empty, "held-out questions")
     return taught(found, config)
 
@@ -154,20 +160,22 @@ def _warn_of_empty(tasks: Sequence[SqlTask], empty: Collection[str], kind: str) 
         logger.warning(visible(describe_empty(len(found), len(ids), kind, found[0])))
 
 
-def check_heldout(config: EvaluationConfig, heldout: Sequence[object]) -> None:
-    """Raises DataError when evaluations are on and there is no held-out task."""
-    if not heldout and (config.before or config.after or config.every):
-        raise DataError(
-            "evaluation needs validation questions and none remains: name a file of them, or train without with "
-            "evaluation=none evaluation.every=0"
-        )
+def check_heldout(config: EvaluationConfig, heldout: Sequence[object], dropped: Sequence[Dropped] = ()) -> None:
+    """Raises DataError when evaluations are on and there is no held-out task. `dropped`: those that were left out."""
+    if heldout or not (config.before or config.after or config.every):
+        return
+    why = f" (first: {dropped[0].id}, {dropped[0].reason}: {visible(dropped[0].detail)})" if dropped else ""
+    raise DataError(
+        f"evaluation needs validation questions and none remains{why}: name a file of them, or train without with "
+        "evaluation=none evaluation.every=0"
+    )
 
 
 def rendered(config: TrainConfig, tasks: TaskSet, policy: Path) -> PreparedData:
     """The stream and the prompts of checked tasks. Raises DataError when nothing remains for training or evaluation,
     and QuorumError for an unusable tokenizer.
     """
-    maker = PromptMaker(config.prompt, policy)
+    maker = PromptMaker(config.prompt, policy, config.reward.execution.budget.now)
     train, too_long = maker.make_prompts(tasks.train)
     heldout, heldout_too_long = _render_heldout(config, tasks, maker)
     golds = GoldTokens(config, tasks, maker.tokenizer, maker.tokenizer.eos_token_id)
@@ -181,7 +189,7 @@ def rendered(config: TrainConfig, tasks: TaskSet, policy: Path) -> PreparedData:
         unchecked = tuple(task for task in unchecked if task.id not in gone)
         train, too_long = train or fitting, [*too_long, *unusable]
     dropped = (*tasks.dropped, *too_long, *heldout_too_long)
-    remaining = _remaining(train, len(tasks.train) + len(tasks.unchecked), dropped)
+    remaining = _remaining(train, len(tasks.train) + len(tasks.unchecked), (*too_long, *dropped))
     check_heldout(config.evaluation, heldout)
     trained = [prompt.task for prompt in remaining]
     if config.reads_own_answers and config.algo.credit == "episode":  # a first turn stands for its conversation

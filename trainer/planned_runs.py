@@ -13,6 +13,7 @@ from conf.logged_process import RunFailed, run_process
 from conf.options import flat
 from conf.paths import absolute
 from conf.processes import module_command
+from conf.schema.reward import CLOCK, PRESENT
 from conf.schema.root import TrainConfig
 from records.run_folder import CONFIG, has_rows, read_config
 
@@ -48,7 +49,7 @@ def _list_differences(plan: PlannedRun) -> list[str]:
         return []
     saved, differences = dict(flat(read_config(plan.folder))), []
     for name, value in flat(_load_values(plan)):
-        if name in LEARNED and value is None:
+        if (name in LEARNED and value is None) or (name, value) == (CLOCK, PRESENT):
             continue
         if saved.get(name, value) != value and not RESOURCES.fullmatch(name):
             differences.append(f"{name}={saved[name]}, not {value}")

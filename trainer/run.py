@@ -20,7 +20,8 @@ from trainer.pacing.ending import complete_records, has_ended, was_stopped_at_en
 from trainer.recording.bucket import fetch_run, uploading
 from trainer.recording.run_record import RunRecord, missing_folders, remove_if_refused
 from trainer.resuming.saved_run import saved
-from trainer.start.data_stages import check_data, render_prompts, search_queries
+from trainer.resuming.saved_settings import with_frozen_clock
+from trainer.start.data_stages import check_data, render_prompts, search_queries, skip_lost_evaluations
 from trainer.start.grpo_stage import train
 from trainer.start.launcher import Launcher
 from trainer.start.parent_checkpoint import SparedCheckpoints, hold_parent
@@ -37,6 +38,7 @@ def run(config: TrainConfig, *, sft_alone: bool = False) -> int:
     path = Path(config.run.dir) / config.run.name
     if in_bucket := key_of(path) is not None:
         fetch_run(config)
+    config = with_frozen_clock(config)
     missing = missing_folders(path)
     resume = config.resume == "auto"
     with RunFolder(path, resume=resume) as folder, uploading(config) if in_bucket else nullcontext():
@@ -68,6 +70,7 @@ def _run_stages(config: TrainConfig, session: Session) -> Path | None:
 
     launcher.before_check(settled)
     checked = check_data(settled, session)
+    settled = skip_lost_evaluations(settled, checked)
     launcher.after_check(settled, checked)
 
     tasks = search_queries(settled, checked, session)

@@ -3,11 +3,11 @@ score.
 """
 
 import math
-import time
+import re
 from collections.abc import Iterator
 from datetime import UTC, datetime
 from functools import cache
-from typing import Annotated, Any, ClassVar, Literal
+from typing import Annotated, Any, ClassVar, Literal, Self
 
 from pydantic import (
     AfterValidator,
@@ -29,6 +29,7 @@ LOST_LIMIT = 3
 
 
 PRESENT = "present"
+CLOCK = "reward.execution.budget.clock"
 NO_RANKS = (
     "reward.rank_correct_first needs right answers to earn something: set reward.execution.enabled=true and its weight "
     "above the sum of reward.penalties"
@@ -47,10 +48,24 @@ def _moment(text: str) -> str:
     return text
 
 
+def read_real_clock() -> str:
+    """Returns this moment as a value of the setting `clock`."""
+    return datetime.now(UTC).replace(tzinfo=None).isoformat(" ", "milliseconds")
+
+
+def is_real_clock(clock: object) -> bool:
+    """Whether a value of `clock` is the present, or the moment at which a run froze it. Only that has milliseconds.
+
+    >>> is_real_clock("present"), is_real_clock("2031-02-03 04:05:06.789"), is_real_clock("2031-02-03 04:05:06")
+    (True, True, False)
+    """
+    return clock == PRESENT or re.fullmatch(r".* [\d:]+\.\d{3}", str(clock)) is not None
+
+
 @cache
-def _started_ms() -> int:
+def _read_clock_once() -> str:
     """The time of the first call in this process, so that all queries of the process see the same present."""
-    return time.time_ns() // 1_000_000
+    return read_real_clock()
 
 
 class SqliteBudget(Section):
@@ -102,9 +117,9 @@ class BudgetConfig(Section):
     wall_s: PositiveFloat = 30.0
     """A process that is silent for this many seconds is killed. Its query runs once more alone, and is unscorable if
     the process is lost again."""
-    clock: Annotated[Word, AfterValidator(_moment)] = "2026-01-01 00:00:00"
-    """The time (UTC) that queries see as now, so that gold queries and answers agree in every run. present: the time of
-    the first query of the process."""
+    clock: Annotated[Word, AfterValidator(_moment)] = PRESENT
+    """The time (UTC) that queries see as now, such as "2026-01-01 00:00:00". It stands still, so that gold queries and
+    answers agree. present: the time at which the run, the scorer or the command starts. A resumed run keeps it."""
     follows_size: bool = True
     """Whether the limits of work, time and memory that have their default value grow with a database of more than 10
     MiB. Any other value holds as it is written."""
@@ -127,11 +142,14 @@ class BudgetConfig(Section):
         return error
 
     @property
+    def now(self) -> datetime:
+        """`clock` as a moment in UTC."""
+        return datetime.fromisoformat(_read_clock_once() if self.clock == PRESENT else self.clock).replace(tzinfo=UTC)
+
+    @property
     def clock_ms(self) -> int:
         """`clock` in milliseconds since 1970."""
-        if self.clock == PRESENT:
-            return _started_ms()
-        return int(datetime.fromisoformat(self.clock).replace(tzinfo=UTC).timestamp() * 1000)
+        return round(self.now.timestamp() * 1000)
 
 
 OFFICIAL_BUDGET = BudgetConfig(
@@ -140,7 +158,6 @@ OFFICIAL_BUDGET = BudgetConfig(
     sql_chars=1_000_000,
     cpu_s=30.0,
     wall_s=60.0,
-    clock=PRESENT,  # what the official scripts read, but one time for gold and prediction
     sqlite=SqliteBudget(vm_steps=2_000_000_000, value_bytes=64 * 2**20, heap_mib=1024),
     duckdb=DuckdbBudget(memory_mib=1024),
     postgres=PostgresBudget(cost=100_000_000, memory_mib=256),
@@ -409,6 +426,15 @@ class RewardConfig(Section):
     """The run stops when more than this share of a step's completions could not be scored because of the
     infrastructure. Completions that are unscorable because of the data or the policy do not count."""
     server: ServerConfig = ServerConfig()
+
+    def freeze_clock(self, moment: str | None = None) -> Self:
+        """Returns the reward with `moment` in place of the present, so that every process that gets it sees the same
+        time. None: this moment. A clock that names a time stays.
+        """
+        if self.execution.budget.clock != PRESENT:
+            return self
+        budget = self.execution.budget.model_copy(update={"clock": moment or read_real_clock()})
+        return self.model_copy(update={"execution": self.execution.model_copy(update={"budget": budget})})
 
     @property
     def function_specs(self) -> list[FunctionSpec]:

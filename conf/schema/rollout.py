@@ -196,9 +196,8 @@ class PromptConfig(Section):
     """Show two answers with <think> before the question, so that a model that was never taught this form writes it.
     Your own `user` text does not get them."""
     chat_template: Literal["fitted", "original"] = "fitted"
-    """fitted: the model's chat template writes a fixed date, and reads a switch such as /think only as a word of its
-    own (docs/models.md). Most templates need neither. original: the template as it is, as for models that earlier
-    releases trained."""
+    """fitted: the model's chat template reads a switch such as /think only as a word of its own, and in training it
+    writes the date that queries see (docs/models.md). Most templates need neither. original: the template as it is."""
     max_tokens: PositiveInt = USUAL_PROMPT
     """Longest prompt, tokens. A longer one loses its least relevant columns. If it is still too long, the question is
     left out."""

@@ -127,7 +127,7 @@ class PipelineConfig(Section):
     that earns a reward, is refused. With gold queries to imitate, it only gets a warning after step 1."""
     empty_databases: Literal["keep", "skip"] = "keep"
     """What GRPO does with training questions whose database has no rows, so that wrong queries give the right result.
-    keep: train on them, with a warning. skip: leave them out."""
+    keep: train on them, with a warning, except on your own whose gold query returns no rows. skip: leave them out."""
     prompts_per_step: PositiveInt = 32
     """Groups in one optimizer step."""
     max_staleness: NonNegativeInt = 0

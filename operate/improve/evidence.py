@@ -30,12 +30,12 @@ class Examiner:
         self._reward, self._pool = evaluation_reward(config.reward, config.evaluation.instances), pool
         self._verdicts = Verdicts(self._reward, pool)
 
-    def keep_scorable(self, tasks: Sequence[SqlTask]) -> list[SqlTask]:
-        """Without those whose gold queries do not run. The training names them."""
+    def keep_scorable(self, tasks: Sequence[SqlTask], *, needs_rows: bool = False) -> list[SqlTask]:
+        """Without those whose gold queries do not run, or with `needs_rows` find nothing. The training names them."""
         checked = check_golds(tasks, pool=self._pool, reward=self._reward)
         if lost := [one for one in checked.dropped if one.reason == "gold unscorable"]:
             raise DatabaseUnreadable(f"{lost[0].id} could not be executed: {lost[0].detail}")
-        return list(checked.tasks)
+        return [task for task in checked.tasks if not (needs_rows and task.id in checked.rowless)]
 
     def judge(self, tasks: Sequence[SqlTask], sqls: Sequence[str]) -> list[bool]:
         """Whether each scorable task's query is right. '' stands for no answer."""

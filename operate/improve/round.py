@@ -137,8 +137,8 @@ class _Round:
         if (most := self._config.evaluation.tasks) is not None:
             earlier = list(evenly_spaced(earlier, max((most + 1) // 2, most - len(new))))
             new = list(evenly_spaced(new, most - len(earlier))) if most > len(earlier) else []
-        if not (asked := self._examiner.keep_scorable([*earlier, *new])):
-            raise DataError("no validation question has a gold query that runs, so no two models can be compared")
+        if not (asked := self._examiner.keep_scorable([*earlier, *new], needs_rows=True)):
+            raise DataError("no validation question has a gold query that finds rows, so no two models can be compared")
         return asked
 
     def _prepare(self, plan: Plan, asked: Sequence[SqlTask]) -> dict[str, Reply]:

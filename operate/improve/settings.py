@@ -53,7 +53,7 @@ def read_settings(project: Path, typed: Sequence[str]) -> TrainConfig:
         raise ConfigError("a project's versions lie on a disk, so run.dir cannot be a bucket here")
     if not config.checkpoint.last:
         raise ConfigError("checkpoint.last=false would leave no model to compare")
-    return config
+    return _change(config, reward=config.reward.freeze_clock())
 
 
 def _locate_files(project: Path) -> list[str]:

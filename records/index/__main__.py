@@ -10,6 +10,7 @@ Examples:
 """
 
 import argparse
+import re
 import sys
 import tempfile
 from collections.abc import Mapping, Sequence
@@ -21,6 +22,7 @@ from conf.arguments import parser
 from conf.buckets import bucket_key
 from conf.errors import QuorumError
 from conf.options import flat
+from conf.schema.reward import CLOCK, PRESENT, is_real_clock
 from conf.terminal import aligned, say, tell_errors, visible
 from conf.web.run_address import parse_service_address
 from records.bucket.addresses import open_run
@@ -34,9 +36,11 @@ from records.index.ranking import ranking
 from records.index.stages import StageCollector, UnusedStage
 from records.run_folder import is_open
 from records.run_index import IndexUnusable, RunIndex, RunRow
+from records.sources import FOLDER, describe_sources, read_sources
 from records.versions import list_kept
 
 LISTED = ("id", "name", "outcome", "steps", "greedy", "voting", "code", "started")
+_BEFORE_COPY = re.compile(rf"^.*/{FOLDER}/[0-9a-f]{{16}}/")
 _ELSEWHERE = "name another with --index, or the run by its address"
 
 
@@ -99,7 +103,8 @@ def comparison(rows: Sequence[RunRow]) -> str:
             "config": config_digest(row),
             "weights": weights(row),
             **{f"data.{name}": split["sha256"] for name, split in row.data.items()},
-            **dict(flat(row.config)),
+            **_describe_files(row),
+            **_list_chosen(row),
         }
         for row in rows
     ]
@@ -112,9 +117,23 @@ def comparison(rows: Sequence[RunRow]) -> str:
 
 def config_digest(row: RunRow) -> str:
     """A digest of the settings, without those that only name, continue or log the run."""
-    return digest_of(
-        sorted(one for one in flat(row.config) if one[0].split(".")[0] not in ("run", "resume", "logging"))
-    )
+    settings = _list_chosen(row).items()
+    return digest_of(sorted(one for one in settings if one[0].split(".")[0] not in ("run", "resume", "logging")))
+
+
+def _list_chosen(row: RunRow) -> dict[str, Any]:
+    """The settings as the user chose them. The moment of a run's start is no choice, nor is the place of its copies."""
+    settings = dict(flat(row.config))
+    if is_real_clock(settings.get(CLOCK)):
+        settings[CLOCK] = PRESENT
+    if entries := settings.get("reward.functions"):
+        settings["reward.functions"] = [_BEFORE_COPY.sub("", str(entry)) for entry in entries]
+    return settings
+
+
+def _describe_files(row: RunRow) -> dict[str, str]:
+    """The digests of a run's reward functions and own prompt. Raises RecordsDamaged."""
+    return describe_sources(read_sources(Path(_copy_records(row).folder)))
 
 
 def weights(row: RunRow) -> str | None:

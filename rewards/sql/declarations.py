@@ -2,6 +2,7 @@
 
 from collections.abc import Container, Iterable, Mapping, Sequence
 from functools import lru_cache
+from typing import Protocol
 
 from sqlglot import exp
 from sqlglot.errors import SqlglotError
@@ -9,8 +10,17 @@ from sqlglot.optimizer.qualify import qualify
 from sqlglot.optimizer.scope import traverse_scope
 from sqlglot.schema import MappingSchema
 
-from rewards.sql.language import Language
+from rewards.sql.query import Token
 from rewards.sql.schema import Table, fold
+
+
+class Lexer(Protocol):
+    """A `Language` or a `Dialect`.
+
+    >>> lexer: Lexer = dialect_named("sqlite")  # doctest: +SKIP
+    """
+
+    def lex(self, sql: str) -> list[Token] | None: ...
 
 
 def by_name(declared: Iterable[Sequence[str]]) -> dict[str, str]:
@@ -21,7 +31,7 @@ def by_name(declared: Iterable[Sequence[str]]) -> dict[str, str]:
     return {name: "\n".join(own) for name, own in texts.items()}
 
 
-def with_declarations(sql: str, declared: Mapping[str, str], language: Language) -> str:
+def with_declarations(sql: str, declared: Mapping[str, str], language: Lexer) -> str:
     """A query with the text of each view and function that it names, themselves or through another. `declared` holds
     their texts by folded name.
     """
@@ -35,12 +45,12 @@ def with_declarations(sql: str, declared: Mapping[str, str], language: Language)
     return "\n".join(texts)
 
 
-def _names(sql: str, language: Language) -> set[str] | None:
+def _names(sql: str, language: Lexer) -> set[str] | None:
     """Folded names in a text; None where it holds something that is no token, and may name anything."""
     tokens = language.lex(sql)
     if tokens is None:
         return None
-    return {fold(token.text.strip('"`')) for token in tokens if token.kind in ("word", "quoted")}
+    return {fold(token.text.strip('"`[]')) for token in tokens if token.kind in ("word", "quoted")}
 
 
 def table_key(node: exp.Table, known: Container[str]) -> str:

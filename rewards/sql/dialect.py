@@ -148,6 +148,9 @@ class Dialect(Protocol):
 
     # What a query leaves open, so that another right answer may differ from its result.
 
+    def declarations(self, database: str) -> Mapping[str, str]:
+        """SQL of the database's views and functions by their folded names. Raises DatabaseUnreadable."""
+
     def is_inexact(self, sql: str, database: str | None) -> bool:
         """Whether the query, or a view that it uses, contains sums of reals. Their last bits do not count."""
 

@@ -2,8 +2,6 @@
 methods.
 """
 
-from collections.abc import Mapping
-
 from sqlglot.expressions import Expr
 
 from rewards.sql import open_order, ties
@@ -20,10 +18,6 @@ class ParsedDialect(StandardDialect):
 
     language: Language
     reverses_scans = False
-
-    def declarations(self, database: str) -> Mapping[str, str]:
-        """SQL of the database's views and functions by their folded names. Raises DatabaseUnreadable."""
-        raise NotImplementedError
 
     def lex(self, sql: str) -> list[Token] | None:
         return self.language.lex(sql)

@@ -15,6 +15,9 @@ class StandardDialect:
     def measure_mib(self, database: str) -> float:
         return measure_file_mib(database)
 
+    def declarations(self, database: str) -> Mapping[str, str]:
+        return {}
+
     def quote_text(self, text: str) -> str:
         return quote_text(text)
 

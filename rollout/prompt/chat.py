@@ -9,12 +9,14 @@ import json
 from collections.abc import Callable, Mapping, Sequence
 from copy import copy
 from dataclasses import dataclass
+from datetime import datetime
 from os.path import commonprefix
-from typing import Any, Protocol
+from typing import Any, Protocol, TypeVar
 
 from conf.errors import QuorumError, first_line
+from conf.schema.rollout import PromptConfig
 from rewards.sql.completion import END_THINK
-from rollout.prompt.fitting import fit_template, list_switches
+from rollout.prompt.fitting import fit_template, fix_date, list_switches
 from rollout.prompt.jinja import FAULTS
 from rollout.prompt.messages import Message, TemplateUnfit, opened_by
 from rollout.prompt.wording import split_at_switches
@@ -43,6 +45,9 @@ class ChatTokenizer(Protocol):
     ) -> Any: ...
 
     def encode(self, text: str, *, add_special_tokens: bool) -> list[int]: ...
+
+
+Tokenizer = TypeVar("Tokenizer", bound=ChatTokenizer)
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -162,15 +167,27 @@ class Chat:
 
 
 def fit_tokenizer(tokenizer: ChatTokenizer) -> ChatTokenizer:
-    """The tokenizer, or a copy of it with the fitted template. Some tokenizers have several templates, by name."""
+    """The tokenizer, or a copy of it with the fitted template."""
+    return _change_templates(tokenizer, fit_template)
+
+
+def date_tokenizer(tokenizer: Tokenizer, prompt: PromptConfig, now: datetime) -> Tokenizer:
+    """The tokenizer for the prompts of a run: its template writes the moment `now`, which the run's queries see."""
+    if prompt.chat_template == "original":
+        return tokenizer
+    return _change_templates(tokenizer, lambda source: fix_date(fit_template(source), now))
+
+
+def _change_templates(tokenizer: Tokenizer, change: Callable[[str], str]) -> Tokenizer:
+    """Some tokenizers have several templates, by name."""
     own = tokenizer.chat_template
     if not own:
         return tokenizer
-    fitted = {name: fit_template(text) for name, text in own.items()} if isinstance(own, dict) else fit_template(own)
-    if fitted == own:
+    changed = {name: change(text) for name, text in own.items()} if isinstance(own, dict) else change(own)
+    if changed == own:
         return tokenizer
     made = copy(tokenizer)
-    made.chat_template = fitted
+    made.chat_template = changed
     return made
 
 

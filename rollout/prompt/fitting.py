@@ -1,9 +1,9 @@
 """Fits a chat template to training (prompt.chat_template=fitted), by a few lines of Jinja around its own text.
 
-Guarantees: a fitted template writes the same date on every day. A switch that it reads in a message, such as /think,
-counts only as a word of its own, so </think> and a path in the data stay as they are. Without a system message it
-leaves out its default one, if it has a switch for that. If it asks for tool calls in our form and would not show them
-in earlier turns, it shows them. A template that needs none of this is not changed.
+Guarantees: a switch that a fitted template reads in a message, such as /think, counts only as a word of its own, so
+</think> and a path in the data stay as they are. Without a system message it leaves out its default one, if it has a
+switch for that. If it asks for tool calls in our form and would not show them in earlier turns, it shows them. A
+template that needs none of this is not changed. It writes the real date, until `fix_date` gives it that of a run.
 
 The result is a template like any other, so transformers and chat servers give the same text with it. What a template
 does is found by rendering it, never by the model's name.
@@ -19,10 +19,9 @@ from typing import Any
 from rollout.prompt.jinja import FAULTS, compile_template, remove_generation_tags
 from rollout.tools.calls import BEGIN, END
 
-TODAY = datetime(2026, 1, 1)
-"""The date in prompts. Queries see the same one by default (budget.clock). Trained models depend on it."""
-
 _FITTED = "{# Fitted by Quorum: the same prompt on every day, with the messages as they are. #}\n"
+"""Stored templates are known by these words."""
+_FIXED_DATE = re.compile(r"\{% macro strftime_now\(format\) %\}\{\{ format[^{}]* \}\}\{% endmacro %\}\n")
 _THINKING_DEFAULT = (
     "{# Quorum: the mode of training, unless the caller chooses one. #}\n"
     "{% if enable_thinking is not defined %}{% set enable_thinking = MODE %}{% endif %}\n"
@@ -93,16 +92,10 @@ _ASKED_CALL = re.compile(rf'{BEGIN}\s*\{{(?=[^{{}}]*"name")(?=[^{{}}]*"arguments
 
 @lru_cache(maxsize=16)
 def fit_template(source: str) -> str:
-    """The fitted template; `source` itself if it needs no change or is fitted already.
-
-    >>> compile_template(fit_template("Today is {{ strftime_now('%d %B %Y') }}.")).render()
-    'Today is 01 January 2026.'
-    """
+    """The fitted template; `source` itself if it needs no change or is fitted already."""
     if _FITTED in source:
         return source
-    before = _fix_clock(source) if "strftime_now" in source else ""
-    if _drops_asked_calls(source):
-        before += _SHOW_CALLS
+    before = _SHOW_CALLS if _drops_asked_calls(source) else ""
     switches = _find_switches(source)
     if not switches:
         return _FITTED + before + source if before else source
@@ -126,18 +119,35 @@ def set_thinking_default(source: str, *, thinking: bool) -> str:
         source = source.replace(_THINKING_DEFAULT.replace("MODE", mode), "")
     if "enable_thinking" not in source:
         return source
-    steady = fit_template(source)  # the date must not make the two texts differ
+    steady = fix_date(fit_template(source), datetime.now())  # the date must not make the two texts differ
     chats = ([_QUESTION], [_system("quorumsystem"), _QUESTION])
     if all(_try(steady, chat) == _try(steady, chat, enable_thinking=thinking) for chat in chats):
         return source
     return _THINKING_DEFAULT.replace("MODE", json.dumps(thinking)) + source
 
 
-def _fix_clock(source: str) -> str:
-    """A macro that takes the place of the function strftime_now."""
+def reads_date(source: str) -> bool:
+    """Whether the template asks for the real date."""
+    return "strftime_now" in source and _FIXED_DATE.search(source) is None
+
+
+def fix_date(source: str, now: datetime) -> str:
+    """Returns a template that writes this date on every day, by a macro in place of the function strftime_now.
+
+    >>> compile_template(fix_date("Today is {{ strftime_now('%d %B %Y') }}.", datetime(2031, 2, 3))).render()
+    'Today is 03 February 2031.'
+    """
+    source = release_date(source)
+    if not reads_date(source):
+        return source
     directives = sorted(set(_DATE_DIRECTIVE.findall(source)))
-    filters = "".join(f' | replace("{directive}", "{TODAY.strftime(directive)}")' for directive in directives)
-    return f"{{% macro strftime_now(format) %}}{{{{ format{filters} }}}}{{% endmacro %}}\n"
+    filters = "".join(f' | replace("{directive}", "{now.strftime(directive)}")' for directive in directives)
+    return f"{{% macro strftime_now(format) %}}{{{{ format{filters} }}}}{{% endmacro %}}\n{source}"
+
+
+def release_date(source: str) -> str:
+    """Returns a template that writes the real date, if `source` has a fixed one."""
+    return _FIXED_DATE.sub("", source)
 
 
 def _drops_asked_calls(source: str) -> bool:

@@ -6,7 +6,7 @@ from pathlib import Path
 from conf.errors import QuorumError, first_line
 from conf.output import replace_text
 from conf.schema.rollout import PromptConfig
-from rollout.prompt.fitting import fit_template, set_thinking_default
+from rollout.prompt.fitting import fit_template, reads_date, release_date, set_thinking_default
 from rollout.prompt.tokenizer import OTHER_TEMPLATES
 
 _DEFAULT = "default"
@@ -41,7 +41,7 @@ def is_changed_by_fitting(folder: Path, prompt: PromptConfig) -> bool:
     """Whether the model's prompts differ from those of its template as it is. Raises QuorumError."""
     if prompt.chat_template == "original":
         return False
-    return any(fit_template(source) != source for source in read_templates(folder).values())
+    return any(fit_template(source) != source or reads_date(source) for source in read_templates(folder).values())
 
 
 def write_trained_templates(folder: Path, prompt: PromptConfig) -> None:
@@ -51,6 +51,20 @@ def write_trained_templates(folder: Path, prompt: PromptConfig) -> None:
     before = read_templates(folder)
     fitted = {name: fit_template(text) if prompt.chat_template == "fitted" else text for name, text in before.items()}
     after = {name: set_thinking_default(text, thinking=prompt.thinking) for name, text in fitted.items()}
+    _write_changed(folder, before, after)
+
+
+def release_dates(folder: Path, prompt: PromptConfig) -> None:
+    """Makes the templates of a newly trained model write the real date, although the model from which its training
+    started had a fixed one. Raises QuorumError, OSError.
+    """
+    if prompt.chat_template == "original":
+        return
+    before = read_templates(folder)
+    _write_changed(folder, before, {name: release_date(text) for name, text in before.items()})
+
+
+def _write_changed(folder: Path, before: dict[str, str], after: dict[str, str]) -> None:
     if after == before:
         return
     if misnamed := [name for name in after if Path(name).name != name]:

@@ -29,6 +29,7 @@ DropReason = Literal[
     "gold order-dependent",
     "gold over budget",
     "gold unscorable",
+    "gold without rows",
     "prompt refused",
     "prompt too long",
     "trace not exact",
@@ -41,7 +42,8 @@ of the gold depend on the scan order, or the budget was too small to find out, a
 gold unscorable: the gold could not be executed because another instance is unreadable or the executor was lost twice.
 The query itself is never the cause. gold disagrees: its result is not the known answer of its task. gold missing: a
 held-out row of messages has nothing to score an answer with. trained on: a held-out question that the run trains on,
-or may have trained on."""
+or may have trained on. gold without rows: a user's question whose right result is empty on every instance that
+decides."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)

@@ -39,6 +39,8 @@ class Checked:
     """Dropped tasks, and single golds that were removed from remaining tasks (id "<task id> gold <number>")."""
     empty: frozenset[str] = frozenset()
     """The ids of the remaining tasks with a gold query that returns no rows, or only 0 and NULL."""
+    rowless: frozenset[str] = frozenset()
+    """The ids of the remaining tasks for which any result without rows is right."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -49,6 +51,7 @@ class GoldVerdict:
     golds: tuple[str, ...] = ()
     dropped: tuple[Dropped, ...] = ()
     empty: bool = False
+    rowless: bool = False
 
 
 def check_golds(
@@ -78,6 +81,7 @@ def collect_verdicts(tasks: Sequence[SqlTask], verdicts: Sequence[GoldVerdict]) 
         tasks=tuple(replace(task, gold_sqls=verdict.golds) for task, verdict in usable),
         dropped=tuple(sorted(dropped, key=lambda entry: entry.reason != "database unreadable")),
         empty=frozenset(task.id for task, verdict in usable if verdict.empty),
+        rowless=frozenset(task.id for task, verdict in usable if verdict.rowless),
     )
 
 
@@ -91,7 +95,10 @@ def _judge_golds(tasks: Sequence[SqlTask], pool: ExecutorPool, reward: RewardCon
             verdicts.append(GoldVerdict(usable=False, dropped=(_dropped(task, check),)))
             continue
         golds = tuple(sql for sql, fault in zip(task.gold_sqls, check.faults, strict=True) if fault is None)
-        verdicts.append(GoldVerdict(usable=True, golds=golds, dropped=tuple(_removed(task, check)), empty=check.empty))
+        removed = tuple(_removed(task, check))
+        verdicts.append(
+            GoldVerdict(usable=True, golds=golds, dropped=removed, empty=check.empty, rowless=check.rowless)
+        )
     return verdicts
 
 

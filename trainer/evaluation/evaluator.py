@@ -22,6 +22,7 @@ from rollout.carriers import Prompt
 from rollout.episodes import Episodes
 from rollout.errors import NotEnoughMemory
 from rollout.prompt import PromptRenderer
+from rollout.prompt.template_files import release_dates
 from rollout.tasks.check import check_prompts
 from rollout.tasks.records import evenly_spaced
 from selection.confidence.weighed import Folded, Weighed
@@ -195,6 +196,7 @@ class Evaluator:
                 tables = dialect_of(task).schema(task.databases[0]).tables
                 carried = carried.model_copy(update={"tables": tuple(str(one.name) for one in tables)})
         write_carried(policy, carried)
+        release_dates(policy, carried.prompt)
 
     async def _answer(
         self, prompts: Sequence[Prompt], answering: Answering, evaluation: EvaluationConfig, voted: int | None = None

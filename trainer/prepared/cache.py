@@ -2,6 +2,7 @@
 
 An entry is named by all that it was made from: the question, the content of its databases and glossary, the settings,
 this code and its libraries. A database on a server has no exact name for its content, so nothing is kept of it.
+The result of a query that reads the clock is also named by the moment that it saw.
 """
 
 import hashlib
@@ -17,10 +18,12 @@ from functools import cache
 from pathlib import Path
 from typing import Any
 
+from conf.schema.reward import BudgetConfig
 from records.digests import digest_of
 from records.summary import engine_versions
 from rewards import same_code
 from rewards.carriers import SqlTask
+from rewards.sql.clock import may_read_clock
 from rewards.sql.dialect import dialect_named
 from rewards.sql.files import on_server
 from rewards.sql.glossary import file_beside
@@ -52,26 +55,46 @@ def use_cache(sft_cache: Path) -> Iterator[None]:
             _current.reset(token)
 
 
-def reuse(settings: object, tasks: Sequence[SqlTask], make: Make, *, lasts: Callable[[Any], bool] = bool) -> list[Any]:
+def reuse(
+    settings: object,
+    tasks: Sequence[SqlTask],
+    make: Make,
+    *,
+    lasts: Callable[[Any], bool] = bool,
+    budget: BudgetConfig | None = None,
+) -> list[Any]:
     """Returns a JSON value for each task: a kept one, or else that of `make`.
 
     `settings` is a JSON value that names the work, and all that it depends on apart from the tasks. Only values that
-    `lasts` accepts are kept: what a busy machine may have caused must be tried again.
+    `lasts` accepts are kept: what a busy machine may have caused must be tried again. `budget` is given if the work
+    executes the tasks' gold queries. Its clock must not be in `settings`.
     """
     store = _current.get()
     if store is None:
         return list(make(list(tasks)))
     names = store.name_entries(settings, tasks)
     values = store.read(names)
+    if budget is not None and len(values) < len(tasks):
+        values |= store.read([name and _add_moment(name, budget) for name in names])
     missing = [place for place in range(len(tasks)) if place not in values]
     if missing:
         asked = [tasks[place] for place in missing]
         made = list(make(asked))
         values |= dict(zip(missing, made, strict=True))
         # They are named again, because a database may have changed meanwhile.
-        entries = zip(store.name_entries(settings, asked), made, strict=True)
-        store.write({name: value for name, value in entries if name is not None and lasts(value)})
+        entries = {}
+        for task, name, value in zip(asked, store.name_entries(settings, asked), made, strict=True):
+            if name is None or not lasts(value):
+                continue
+            if budget is not None and may_read_clock(task, task.gold_sqls):
+                name = _add_moment(name, budget)
+            entries[name] = value
+        store.write(entries)
     return [values[place] for place in range(len(tasks))]
+
+
+def _add_moment(name: bytes, budget: BudgetConfig) -> bytes:
+    return name + str(budget.clock_ms).encode()
 
 
 def reuse_whole(settings: object, tasks: Sequence[SqlTask], make: Callable[[], str]) -> str:

@@ -1,6 +1,6 @@
 """The check of databases and gold queries (rollout/tasks/check.py), with the verdicts that earlier runs have kept."""
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Container, Sequence
 from dataclasses import asdict, replace
 from functools import partial
 from typing import Any
@@ -14,6 +14,7 @@ from rollout.tasks.carriers import Dropped
 from rollout.tasks.check import Checked, GoldVerdict, collect_verdicts, judge_tasks
 from rollout.tasks.empty_databases import drop_empty_databases
 from trainer.prepared.cache import reuse
+from trainer.prepared.validation import drop_rowless
 
 LASTING = frozenset({"gold fails", "gold disagrees"})
 """The other reasons may come from a busy machine, or from a file that is away for a moment."""
@@ -30,24 +31,30 @@ def check_tasks(tasks: Sequence[SqlTask], reward: RewardConfig, pool: ExecutorPo
 def check_with(judge: Judge, tasks: Sequence[SqlTask], reward: RewardConfig, example_values: int) -> Checked:
     """Like `check_tasks`. `judge` gets the tasks that have no kept verdict."""
     settings = ["golds", name_rule(reward), example_values]
-    rows = reuse(settings, tasks, lambda asked: map(asdict, judge(asked)), lasts=_lasts)
+    rows = reuse(settings, tasks, lambda asked: map(asdict, judge(asked)), lasts=_lasts, budget=reward.execution.budget)
     return collect_verdicts(tasks, list(map(_read_verdict, rows)))
 
 
 def drop_unjudged(
-    checked: Checked, config: TrainConfig, pool: ExecutorPool, known: dict[tuple[str, ...], bool] | None = None
+    checked: Checked,
+    config: TrainConfig,
+    pool: ExecutorPool,
+    known: dict[tuple[str, ...], bool] | None = None,
+    rewarded: Container[str] | None = None,
 ) -> Checked:
-    """The checked training tasks without those that pipeline.empty_databases leaves out. `known` remembers for further
-    calls which databases are empty.
+    """The checked training tasks without those that execution cannot judge, for lack of rows in their database
+    (pipeline.empty_databases) or in their result. `known` remembers for further calls which databases are empty.
+    `rewarded`: the ids of the tasks that GRPO gets, if it does not get all.
     """
-    if config.pipeline.empty_databases == "keep":
-        return checked
-    return drop_empty_databases(checked, pool=pool, reward=config.reward, known=known)
+    if config.pipeline.empty_databases == "skip":
+        checked = drop_empty_databases(checked, pool=pool, reward=config.reward, known=known)
+    return drop_rowless(checked, config.data, rewarded) if config.reward.execution.enabled else checked
 
 
 def name_rule(reward: RewardConfig) -> object:
-    """The settings that decide whether a query is right, as a JSON value."""
-    return [reward.execution.model_dump(mode="json"), reward.empty_needs_empty_everywhere]
+    """The settings that decide whether a query is right, as a JSON value. The clock is left to the caller."""
+    execution = reward.execution.model_dump(mode="json", exclude={"budget": {"clock"}})
+    return [execution, reward.empty_needs_empty_everywhere]
 
 
 def _lasts(row: dict[str, Any]) -> bool:

@@ -2,7 +2,7 @@
 
 from collections.abc import Sequence
 from dataclasses import asdict, fields
-from datetime import date
+from datetime import UTC, date, datetime
 from functools import partial
 from pathlib import Path
 from typing import Any
@@ -11,7 +11,9 @@ from conf.schema.rollout import PromptConfig
 from records.digests import digest_of, files_digest
 from rewards.carriers import SqlTask
 from rollout.carriers import Prompt
+from rollout.prompt.chat import ChatTokenizer, date_tokenizer
 from rollout.prompt.dialog import DialogRenderer
+from rollout.prompt.fitting import reads_date
 from rollout.prompt.tokenizer import open_tokenizer, tokenizer_files
 from rollout.tasks.carriers import Dropped
 from rollout.tasks.check import check_prompts
@@ -25,11 +27,12 @@ _KEPT = tuple(field.name for field in fields(Prompt) if field.name not in ("task
 class PromptMaker:
     """Makes the prompts for the policy in a folder. Raises QuorumError for an unusable tokenizer."""
 
-    def __init__(self, config: PromptConfig, policy: Path) -> None:
-        self.tokenizer = open_tokenizer(policy)
+    def __init__(self, config: PromptConfig, policy: Path, now: datetime | None = None) -> None:
+        """`now`: the moment that the run's queries see. None: the real one."""
+        self.tokenizer = date_tokenizer(open_tokenizer(policy), config, now or datetime.now(UTC))
         self.renderer = DialogRenderer(config, self.tokenizer)
         self._learned = config.database
-        self._settings = ["prompts", digest_of([repr(config)]), _name_tokenizer(policy)]
+        self._settings = ["prompts", digest_of([repr(config)]), _name_tokenizer(policy, self.tokenizer)]
 
     def make_prompts(self, tasks: Sequence[SqlTask]) -> tuple[list[Prompt], list[Dropped]]:
         """Like `check_prompts`."""
@@ -62,8 +65,9 @@ def _lasts(row: dict[str, Any]) -> bool:
     return row.get("reason") != "database unreadable"
 
 
-def _name_tokenizer(policy: Path) -> str:
-    """Some chat templates show the date."""
-    names = [name for name in tokenizer_files(policy) if (policy / name).is_file()]
-    shows_date = any(b"strftime_now" in (policy / name).read_bytes() for name in names)
-    return files_digest(policy, names) + (date.today().isoformat() if shows_date else "")
+def _name_tokenizer(policy: Path, tokenizer: ChatTokenizer) -> str:
+    """Some chat templates show a date: the run's, which is then in their text, or today's."""
+    own = tokenizer.chat_template
+    templates = "".join(own.values()) if isinstance(own, dict) else own
+    today = date.today().isoformat() if reads_date(templates) else ""
+    return digest_of([files_digest(policy, tokenizer_files(policy)), templates, today])

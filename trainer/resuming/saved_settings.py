@@ -22,6 +22,7 @@ from conf.hub_data import on_hub
 from conf.options import chosen_groups, flat, groups, option_values, settings_of
 from conf.paths import kinds, split_checkpoint
 from conf.schema.base import Kind
+from conf.schema.reward import CLOCK, PRESENT, is_real_clock
 from conf.schema.root import TrainConfig
 from conf.schema.selector import SELECTOR_MARKS
 from conf.server_address import SERVERS
@@ -38,21 +39,19 @@ def with_saved_settings(config: TrainConfig, overrides: Sequence[str]) -> TrainC
     `config` was loaded from `overrides` and has absolute paths. One line on stderr names the saved values that differ
     from those of `config`. Raises ConfigError if the result is not valid, and RecordsDamaged.
     """
-    if config.resume != "auto":
+    saved = _read_continued_settings(config)
+    if saved is None:
         return config
-    # Slow to import, and a new run does not need it.
-    from records.run_folder import CONFIG, has_rows, read_config, read_summary
+    from records.run_folder import CONFIG  # slow to import, and a new run does not need it
 
-    folder = Path(config.run.dir) / config.run.name
-    if not (folder / CONFIG).is_file():
-        return config
-    # A run that failed before its first row may have failed because of a setting that is now left out.
-    if not has_rows(folder) and (read_summary(folder) or {}).get("status") == "failed":
-        return config
-    today, saved = config.model_dump(mode="json"), read_config(folder)
+    today, folder = config.model_dump(mode="json"), Path(config.run.dir) / config.run.name
     for name, value in list(_found_paths(saved, today)):
         _put(saved, name, value)
+    if entries := dict(flat(saved)).get("reward.functions"):
+        _put(saved, "reward.functions", [_replace_lost(entry, folder) for entry in entries])
     values = _merged(saved, today, _written(overrides, dict(flat(saved)), dict(flat(today))))
+    if config.prompt.file is not None:  # it gives both texts, as it is now
+        values["prompt"] = values.get("prompt", {}) | {"file": config.prompt.file, "system": None, "user": None}
     embedder = saved.get("reward", {}).get("memory", {}).get("embedder")
     if embedder is not None and not any("embedder" in override for override in overrides):
         # Also where the whole section is written: the run's memory has the vectors of its own embedder.
@@ -66,6 +65,31 @@ def with_saved_settings(config: TrainConfig, overrides: Sequence[str]) -> TrainC
     if kept:
         sys.stderr.write(f"run {config.run.name} keeps its saved settings: {kept}\n")
     return resumed
+
+
+def with_frozen_clock(config: TrainConfig) -> TrainConfig:
+    """`config` with the run's moment in place of the present: now, or the one that a resumed run has saved. Raises
+    RecordsDamaged.
+    """
+    saved = dict(flat(_read_continued_settings(config) or {})).get(CLOCK)
+    moment = None if saved == PRESENT else saved
+    return config.model_copy(update={"reward": config.reward.freeze_clock(moment)})
+
+
+def _read_continued_settings(config: TrainConfig) -> dict[str, Any] | None:
+    """The saved settings of the run that `config` continues; None for a new run."""
+    if config.resume != "auto":
+        return None
+    # Slow to import, and a new run does not need it.
+    from records.run_folder import CONFIG, has_rows, read_config, read_summary
+
+    folder = Path(config.run.dir) / config.run.name
+    if not (folder / CONFIG).is_file():
+        return None
+    # A run that failed before its first row may have failed because of a setting that is now left out.
+    if not has_rows(folder) and (read_summary(folder) or {}).get("status") == "failed":
+        return None
+    return read_config(folder)
 
 
 def _put(values: dict[str, Any], name: str, value: object) -> dict[str, Any]:
@@ -171,6 +195,20 @@ def _find_function(entry: str, was: Path, here: Path) -> str:
     return next((str(one) for one in moved_specs if one.find_file()), entry)
 
 
+def _replace_lost(entry: str, run: Path) -> str:
+    """Returns an entry of reward.functions with the run's copy, if its own file is gone."""
+    from records.sources import read_sources, select_latest  # slow to import
+
+    try:
+        spec = parse_function(str(entry))
+    except ValueError:  # the schema reports it
+        return entry
+    kept = select_latest(read_sources(run)).get(spec.component)
+    if kept is None or spec.is_bare_module or spec.find_file():
+        return entry
+    return str(replace(spec, source=f"{run}/{kept.copy}"))
+
+
 def _found(saved: str, was: Path, here: Path) -> str | None:
     """Where a saved path exists, after run.dir has moved from `was` to `here`; None if nowhere."""
     return next((str(place) for place in _list_places(saved, was, here) if os.path.exists(place)), None)
@@ -197,6 +235,8 @@ def _list_places(saved: str, was: Path, here: Path) -> list[Path]:
 def _differences(resumed: Mapping[str, Any], today: Mapping[str, Any]) -> Iterator[str]:
     defaults = dict(flat(today))
     for name, value in flat(resumed):
+        if name == CLOCK and is_real_clock(value):  # every resumed run keeps its moment
+            continue
         if defaults.get(name, value) != value:
             yield f"{name}={_OWN if name == 'prompt.database' else _shown(value)} (default: {_shown(defaults[name])})"
 

@@ -1,7 +1,8 @@
 """Names the result of a search after its inputs, so that further seeds and the runs of a sweep search only once.
 
 The name covers what the search reads: questions, answers, the databases' content, the user's own queries, the settings
-and the code. It does not cover the machine, on which a search that its time limit ends may get further.
+and the code. The run's moment counts only if those queries or a view read the clock. The name does not cover the
+machine, on which a search that its time limit ends may get further.
 """
 
 import hashlib
@@ -11,10 +12,12 @@ from pathlib import Path
 
 from conf.schema.root import TrainConfig
 from rewards.carriers import SqlTask
+from rewards.sql.clock import may_read_clock
 from rollout.short.learned import seen_joins
 from selection.lookup import KnownQuestion
 from trainer.evaluation.evaluate import evaluation_reward
 from trainer.prepared.cache import digest_database, name_code
+from trainer.prepared.gold_checks import name_rule
 
 FOLDER = ".searches"
 """In sft.cache. The dot keeps it from counting as a stage."""
@@ -28,7 +31,7 @@ def locate_search(config: TrainConfig, asked: Sequence[SqlTask], known: Sequence
         digest.update(json.dumps(value, sort_keys=True, default=repr).encode() + b"\n")
 
     add([name_code(), config.sft.search_minutes, config.evaluation.lookup])
-    add(evaluation_reward(config.reward, "primary").execution.model_dump(mode="json"))
+    add(name_rule(evaluation_reward(config.reward, "primary")))
     add(sorted(map(repr, seen_joins(config.prompt.database))))
     add(list(known))
     places: dict[str, int] = {}
@@ -37,5 +40,8 @@ def locate_search(config: TrainConfig, asked: Sequence[SqlTask], known: Sequence
         if database not in places:
             places[database] = len(places)
             add([task.dialect, digest_database(task.dialect, database)])
+            # The search reads views, and adapts the user's own queries.
+            if may_read_clock(task) or (len(places) == 1 and may_read_clock(task, (one.sql for one in known))):
+                add(config.reward.execution.budget.clock_ms)
         add([task.id, places[database], task.question, task.evidence, task.answer, task.denotation, task.ordered])
     return Path(config.sft.cache, FOLDER, f"{digest.hexdigest()[:20]}.jsonl")

@@ -32,7 +32,8 @@ class Labels:
     def confirm(self, queries: Mapping[str, str]) -> dict[str, str]:
         """Adds the queries that give their task's answer, and returns them."""
         found = [replace(self._asked[name], gold_sqls=(sql,)) for name, sql in queries.items() if name in self._asked]
-        verdicts = reuse(["found", name_rule(self._config.reward)], found, self._judge)
+        reward = self._config.reward
+        verdicts = reuse(["found", name_rule(reward)], found, self._judge, budget=reward.execution.budget)
         right = {task.id: task.gold_sqls[0] for task, is_right in zip(found, verdicts, strict=True) if is_right}
         self.add(right)
         return right

@@ -25,6 +25,7 @@ from rollout.short.learned import seen_joins
 from rollout.tasks.carriers import TaskSet
 from trainer.evaluation.known_questions import known_questions
 from trainer.prepared.searchable import FOUND_QUERIES, list_open_tasks
+from trainer.prepared.validation import omit_validation_questions
 from trainer.search.cache import locate_search
 from trainer.search.databases import Databases
 from trainer.search.find import Searcher
@@ -118,6 +119,7 @@ def _add_templates(
     if not config.sft.templates:
         return tasks
     written = write_questions(asked, config.sft.templates, pool, config.reward.execution.budget)
+    written = omit_validation_questions(written, (*tasks.heldout, *tasks.unasked))
     labels = Labels(config, written, pool)
     labels.add({task.id: task.gold_sqls[0] for task in written})
     _write(file, written)

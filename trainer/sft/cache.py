@@ -2,7 +2,8 @@
 
 The hash covers everything that decides the stage: the model's files, prompt and SFT settings, the precision, the seed,
 the content of every prompt, every answer, and the versions of the libraries that train. It does not cover the machine,
-and another CPU may round differently.
+and another CPU may round differently. The run's moment counts only if a validation query that the stage is scored on
+reads the clock, so a date in the chat template does not.
 """
 
 import hashlib
@@ -29,6 +30,7 @@ from conf.schema.stages import SFT_IRRELEVANT
 from records.digests import digest_of, files_digest, weights_digest
 from records.stage_marks import unfinished
 from rewards.answers.equality import RULE
+from rewards.sql.clock import may_read_clock
 from rewards.sql.dialect import dialect_of
 from rewards.sql.glossary import file_beside
 from rollout.prompt.schema import SchemaReader
@@ -128,6 +130,8 @@ def _hash_inputs(config: TrainConfig, tasks: TaskSet) -> str:
             add(given)
         if answers := [asdict(task.answer) for task in asked if task.answer is not None]:
             add([RULE, answers])
+        if any(may_read_clock(task, task.gold_sqls) for task in asked):
+            add(config.reward.execution.budget.clock_ms)
     return digest.hexdigest()[:20]
 
 

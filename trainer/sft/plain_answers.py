@@ -27,7 +27,8 @@ def plain_answers(
         return {}
     with_golds = [task for task in tasks if task.has_gold]
     settings = ["plain", name_rule(config.reward), config.columns_format]
-    queries = reuse(settings, with_golds, partial(_rewrite, config=config, pool=pool))
+    rewrite = partial(_rewrite, config=config, pool=pool)
+    queries = reuse(settings, with_golds, rewrite, budget=config.reward.execution.budget)
     answers = {task.id: Trace(reasoning="", sql=sql) for task, sql in zip(with_golds, queries, strict=True) if sql}
     if say:
         logger.info(f"{len(answers)} of {len(with_golds)} gold queries are imitated in plain form")

@@ -17,6 +17,7 @@ from records.heldout import SFT_HELDOUT, write_evaluations
 from records.identity import Identity
 from records.metrics import Sinks, StepMetrics
 from records.run_folder import SFT_METRICS
+from rollout.prompt.template_files import release_dates
 from selection.carried import Carried
 from selection.lookup import Lookup, write_lookup
 from trainer.model_folder import link_or_copy
@@ -149,6 +150,7 @@ async def keep_policy(policy: Path, identity: Identity, carried: Carried, lookup
     """Fills a checkpoint with the files of the cached policy. If the disk supports it, both share the same content."""
     link_policy(policy, folder / "policy")
     write_carried(folder / "policy", carried)  # the run that made the stage may have sampled otherwise
+    release_dates(folder / "policy", carried.prompt)
     if lookup is not None:
         write_lookup(folder / "policy", lookup)
     identity.write(folder)

@@ -35,7 +35,7 @@ def write(config: RowsConfig) -> int:
     if not isinstance(config.data, Taught):
         raise ConfigError(f"data={config.data.type} has no conversations: choose data=demo_dialogs|dialogs|sparc|cosql")
     given, file = load_tasks(config.data), new_file("output", Path(config.output))
-    tasks = checked(config, given)
+    tasks = checked(config, given, sft_alone=True)
     lines = [json.dumps(row, ensure_ascii=False) + "\n" for row in _rows(given, tasks, config.data.arm, config)]
     try:
         replace_text(file, "".join(lines))

@@ -35,7 +35,8 @@ def short_answers(
     for keep_conditions in (False, True):
         left = [task for task in asked if task.id not in found]
         settings = ["short", name_rule(config.reward), digest_of([config.prompt.database]), keep_conditions]
-        replies = reuse(settings, left, partial(_shorten, config=config, pool=pool, keep_conditions=keep_conditions))
+        shorten = partial(_shorten, config=config, pool=pool, keep_conditions=keep_conditions)
+        replies = reuse(settings, left, shorten, budget=config.reward.execution.budget)
         found |= {task.id: reply for task, reply in zip(left, replies, strict=True) if reply}
         counts.append(len(found))
     if say and answers:

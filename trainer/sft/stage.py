@@ -21,6 +21,7 @@ from conf.schema.root import TrainConfig
 from records.carried import carried_by_training, write_carried
 from records.heldout import Evaluated
 from rewards.ray_files import fetch_folder, writing_for_driver
+from rollout.prompt.chat import date_tokenizer
 from rollout.prompt.thoughts import thoughts_of
 from rollout.prompt.tokenizer import load_tokenizer
 from rollout.tasks import mix_weights
@@ -237,7 +238,7 @@ def corpus_of(config: TrainConfig, tasks: TaskSet, base: Path) -> Corpus:
     corpus = build_corpus(
         tasks,
         prompt=config.prompt,
-        tokenizer=tokenizer,
+        tokenizer=date_tokenizer(tokenizer, config.prompt, config.reward.execution.budget.now),
         end_token=end,
         max_tokens=longest,
         spellings=config.sft.spellings,

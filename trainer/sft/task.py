@@ -26,6 +26,7 @@ from conf.schema.root import TrainConfig
 from records.heldout import Evaluated
 from rewards.ray_calls import CallErrors, answer
 from rollout.episodes import Episodes
+from rollout.prompt.chat import date_tokenizer
 from rollout.prompt.dialog import DialogRenderer
 from rollout.prompt.tokenizer import open_tokenizer
 from rollout.tasks import TaskSet
@@ -188,7 +189,8 @@ class _Accuracy:
         """Raises QuorumError when no answer could be scored, or the infrastructure lost too many."""
         config = self._config
         if self._services is None:
-            renderer = DialogRenderer(config.prompt, open_tokenizer(due.base))
+            tokenizer = date_tokenizer(open_tokenizer(due.base), config.prompt, config.reward.execution.budget.now)
+            renderer = DialogRenderer(config.prompt, tokenizer)
             self._prompts, _ = check_prompts(self._tasks, renderer.render)
             self._services = await self._opened.enter_async_context(open_measured(config, due.base))
         pool = self._services.pool

@@ -5,9 +5,11 @@ the work.
 """
 
 import logging
+from dataclasses import replace
 from pathlib import Path
 
 from conf.errors import DataError
+from conf.events import report
 from conf.schema.root import TrainConfig
 from rollout.tasks import TaskSet
 from trainer.data import PreparedData, check_heldout, checked, rendered
@@ -31,13 +33,26 @@ def check_data(settled: Settled, session: Session) -> TaskSet:
     if inheritance is not None and teaching.sft.enabled:
         logger.info(f"there is no SFT stage, but the questions are prepared as in the run of {inheritance}")
     with session.console.stage("checking the data"), session.clock.stage("check"):
-        tasks = checked(teaching, omit_trained_questions(inputs.tasks, inputs.pinned), inputs.sample)
+        tasks = checked(
+            teaching, omit_trained_questions(inputs.tasks, inputs.pinned), inputs.sample, sft_alone=session.sft_alone
+        )
     session.record.leave_out(tasks.dropped[len(inputs.tasks.dropped) :])
-    if tasks.train:  # rows of messages without golds are only imitated
-        check_heldout(config.evaluation, tasks.heldout)
+    if tasks.train and session.resumed is None:  # rows of messages without golds are only imitated
+        given = {task.id for task in inputs.tasks.heldout}
+        check_heldout(config.evaluation, tasks.heldout, [entry for entry in tasks.dropped if entry.id in given])
     if not can_search(teaching, tasks):
         _check_lessons(config, tasks, sft_alone=session.sft_alone)
     return tasks
+
+
+def skip_lost_evaluations(settled: Settled, tasks: TaskSet) -> Settled:
+    """Turns evaluations off if the check has left no validation question. Only a resumed run gets so far with them."""
+    evaluation = settled.config.evaluation
+    if tasks.heldout or not tasks.train or not (evaluation.before or evaluation.after or evaluation.every):
+        return settled
+    report("settings_changed", "evaluation", "no validation question remains: the run goes on without evaluations")
+    off = evaluation.model_copy(update={"before": False, "after": False, "every": 0, "points": None})
+    return replace(settled, config=settled.config.model_copy(update={"evaluation": off}))
 
 
 def search_queries(settled: Settled, tasks: TaskSet, session: Session) -> TaskSet:

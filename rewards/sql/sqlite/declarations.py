@@ -5,9 +5,10 @@ texts equal, the one that is returned depends on that order too.
 """
 
 import sqlite3
-from collections.abc import Collection, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from contextlib import closing
 
+from rewards.sql.declarations import by_name
 from rewards.sql.query import Token
 from rewards.sql.results import BoundedCache
 from rewards.sql.schema import DatabaseUnreadable
@@ -18,8 +19,9 @@ from rewards.sql.sqlite.schema import connect_readonly
 AGGREGATES = frozenset(("sum", "avg", "total"))
 
 _views: BoundedCache[str, frozenset[str]] = BoundedCache(1000)
+_texts: BoundedCache[str, dict[str, str]] = BoundedCache(1000)
 _collations: BoundedCache[str, bool] = BoundedCache(1000)
-"""Both caches are by database content."""
+"""The caches are by database content."""
 
 
 def is_inexact(sql: str, database: str | None) -> bool:
@@ -46,7 +48,7 @@ def inexact_views(database: str) -> frozenset[str]:
     key = content_key(database)
     known = _views.get(key)
     if known is None:
-        known = _read_views(database)
+        known = _find_inexact(read_views(database))
         _views.put(key, known)
     return known
 
@@ -79,13 +81,27 @@ def _names(tokens: Sequence[Token], views: Collection[str]) -> bool:
     return False
 
 
-def _read_views(database: str) -> frozenset[str]:
+def read_views(database: str) -> dict[str, str]:
+    """The SQL of each view by its folded name. Raises DatabaseUnreadable."""
+    key = content_key(database)
+    known = _texts.get(key)
+    if known is None:
+        known = _query_views(database)
+        _texts.put(key, known)
+    return known
+
+
+def _query_views(database: str) -> dict[str, str]:
     with closing(connect_readonly(database)) as connection:
         try:
             found = connection.execute("SELECT name, sql FROM sqlite_master WHERE type = 'view'").fetchall()
         except sqlite3.Error:  # what it cannot read, no query can
-            return frozenset()
-    texts = {name.lower(): sql or "" for name, sql in found}
+            return {}
+    return by_name(found)
+
+
+def _find_inexact(views: Mapping[str, str]) -> frozenset[str]:
+    texts = {name.lower(): sql for name, sql in views.items()}
     names: frozenset[str] = frozenset()
     while True:
         more = frozenset(name for name, sql in texts.items() if sums_inexactly(_body(sql), names))

@@ -49,6 +49,9 @@ class Sqlite(StandardDialect):
     def is_sorted(self, sql: str) -> bool:
         return parse.has_top_level_order_by(sql)
 
+    def declarations(self, database: str) -> dict[str, str]:
+        return declarations.read_views(database)
+
     def is_inexact(self, sql: str, database: str | None) -> bool:
         return declarations.is_inexact(sql, database)
 

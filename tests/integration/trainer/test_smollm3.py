@@ -2,6 +2,7 @@
 
 import json
 import subprocess
+from datetime import datetime
 from pathlib import Path
 
 import pytest
@@ -15,6 +16,7 @@ from records.carried import read_carried, write_carried
 from records.trained_run import trained_run
 from rewards.carriers import SqlTask
 from rollout.prompt import PromptRenderer
+from rollout.prompt.chat import date_tokenizer
 from rollout.prompt.light_tokenizer import LightTokenizer
 from rollout.prompt.tokenizer import load_tokenizer, open_tokenizer
 from rollout.prompt.whole import MessageWriter
@@ -53,10 +55,11 @@ def exported(base: Path, tmp_path_factory: pytest.TempPathFactory) -> Path:
     return export(trained_run(run), run.parent / "exported")
 
 
-def test_the_prompt_for_reasoning_holds_our_system_message_and_a_fixed_date(base, task, tmp_path):
+def test_the_prompt_for_reasoning_holds_our_system_message_and_the_date_of_the_run(base, task, tmp_path):
     light, config = open_tokenizer(base), PromptConfig()
     assert isinstance(light, LightTokenizer)
-    prompt, messages = PromptRenderer(config, light).render(task), MessageWriter(config).write(task)
+    dated = date_tokenizer(light, config, datetime(2026, 1, 1))
+    prompt, messages = PromptRenderer(config, dated).render(task), MessageWriter(config).write(task)
     head, _, rest = prompt.text.partition(messages[0]["content"])
     assert head.endswith("Today Date: 01 January 2026\nReasoning Mode: /think\n\n## Custom Instructions\n\n")
     assert rest == f"\n\n<|im_start|>user\n{messages[1]['content']}<|im_end|>\n<|im_start|>assistant\n"
@@ -66,7 +69,7 @@ def test_the_prompt_for_reasoning_holds_our_system_message_and_a_fixed_date(base
     copy_model(tmp_path, base)
     write_carried(tmp_path, Carried(prompt=config))
     ids = load_tokenizer(tmp_path).apply_chat_template(messages, add_generation_prompt=True)["input_ids"]
-    assert tuple(ids) == prompt.token_ids
+    assert tuple(ids) == PromptRenderer(config, light).render(task).token_ids  # both with the real date
 
 
 def test_transformers_gives_an_export_the_mode_of_its_training(base, exported, task):

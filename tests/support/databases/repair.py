@@ -47,7 +47,8 @@ def write_database(folder: Path, engine: str, script: str) -> str:
 
 def mender(folder: Path, engine: str, script: str, pool: ExecutorPool) -> Mend:
     database = write_database(folder, engine, script)
-    return lambda sql: repair_query(Query(database=database, sql=sql, budget=BudgetConfig(), dialect=engine), pool)
+    budget = BudgetConfig(clock="2026-01-01 00:00:00")
+    return lambda sql: repair_query(Query(database=database, sql=sql, budget=budget, dialect=engine), pool)
 
 
 OWNED = "FROM dog JOIN owner ON dog.owner_id = owner.id"

@@ -98,7 +98,7 @@ def train(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
 
     def trains(unsolved: dict[str, object], *settings: str) -> Scripted:
-        counting = [{"id": f"count{n}", "question": "how many" + "?" * n, "answer": 2} for n in range(20)]
+        counting = [{"id": f"count{n}", "question": "how many" + " more" * n, "answer": 2} for n in range(20)]
         files = {"train": [counting[0], {"id": "oldest", "question": "age?", **unsolved}], "heldout": counting[1:]}
         for name, lines in files.items():
             Path(name).write_text("".join(json.dumps(line | {"database": "dogs.sqlite"}) + "\n" for line in lines))

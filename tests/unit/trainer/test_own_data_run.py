@@ -28,7 +28,7 @@ def test_patience_ends_a_run_that_keeps_its_best_checkpoint_and_says_what_it_add
     policy = train({"sql": OLDEST}, "algo.updates_per_step=2")
     *_, curve, greedy, ask, added = capsys.readouterr().out.splitlines()
     assert greedy.endswith("0.0 % before GRPO, 100.0 % after step 3 (the run's model), 0.0 % after step 5")
-    assert ask.endswith("quorum ask runs/own_data 'how many?' --db dogs.sqlite")
+    assert ask.endswith("quorum ask runs/own_data 'how many more' --db dogs.sqlite")
     assert added.startswith("GRPO added 100.0 points (95 % interval")
     assert curve.startswith("learning curve: ")
     assert "own_data: 5 steps of GRPO" in Path(curve.removeprefix("learning curve: ")).read_text()
@@ -79,7 +79,7 @@ def test_sft_is_evaluated_on_questions_that_have_only_an_answer(train, monkeypat
     before, after = read_evaluations(RUN / SFT_HELDOUT)
     assert (len(before.wrong), len(after.right), before.right, after.wrong) == (19, 19, (), ())
     assert (before.shown[0].text, after.shown[0].text) == ("SELECT name FROM dog", COUNT)
-    assert (after.shown[0].question, after.shown[0].gold[-3:]) == ("how many?", "[2]")
+    assert (after.shown[0].question, after.shown[0].gold[-3:]) == ("how many more", "[2]")
 
 
 @pytest.mark.parametrize("end", [KeyboardInterrupt, trainer.sft.task.SftLost])

@@ -13,6 +13,7 @@ import yaml
 
 from conf.schema.reward import BudgetConfig
 from rewards.carriers import SqlTask
+from rewards.sql.clock import may_read_clock
 from rewards.sql.executor import ExecutorPool
 from rewards.sql.probe import Probe
 from rewards.sql.query import Query
@@ -51,7 +52,8 @@ def write_questions(asked: Sequence[SqlTask], count: int, pool: ExecutorPool, bu
     """
     examples = list({task.databases[0]: task for task in asked}.values())
     in_lower_case = 2 * sum(task.question.islower() for task in asked) > len(asked)
-    settings = ["templates", read_kinds(), count, budget.model_dump(mode="json")]
+    moment = budget.clock_ms if any(map(may_read_clock, examples)) else None
+    settings = ["templates", read_kinds(), count, budget.model_dump(mode="json", exclude={"clock"}), moment]
     drawn = reuse_whole(settings, examples, lambda: json.dumps(_draw_evenly(examples, count, pool, budget)))
     written: list[SqlTask] = []
     for example, pairs in zip(examples, json.loads(drawn), strict=True):

@@ -80,7 +80,8 @@ def task(database: str, gold: str = "SELECT 1") -> SqlTask:
 
 
 def run(pool: ExecutorPool, database: str, sql: str) -> Execution:
-    return pool.run([Query(database=database, sql=sql, budget=BudgetConfig(), dialect=engine_of(database))])[0]
+    budget = BudgetConfig(clock="2026-01-01 00:00:00")
+    return pool.run([Query(database=database, sql=sql, budget=budget, dialect=engine_of(database))])[0]
 
 
 def test_a_prompt_shows_all_schemas_with_keys_and_comments(port: str) -> None:

@@ -19,7 +19,7 @@ from tests.support.workers.counting_pool import CountingPool
 from tests.support.workers.losing_pool import LosingPool
 
 NESTED = "SELECT name FROM dog WHERE age IN (SELECT age FROM dog ORDER BY age LIMIT 1)"
-BUDGET = BudgetConfig(rows=1000, sqlite=SqliteBudget(vm_steps=1_000_000))
+BUDGET = BudgetConfig(clock="2026-01-01 00:00:00", rows=1000, sqlite=SqliteBudget(vm_steps=1_000_000))
 
 
 @pytest.fixture(scope="module")

@@ -2,7 +2,7 @@
 
 import json
 from dataclasses import replace
-from datetime import date
+from datetime import date, datetime
 from pathlib import Path
 
 import pytest
@@ -16,10 +16,11 @@ from conf.schema.rollout import PromptConfig
 from records.carried import CARRIED, read_carried, write_carried
 from rewards.carriers import SqlTask
 from rollout.prompt import PromptRenderer
+from rollout.prompt.chat import date_tokenizer
 from rollout.prompt.dialog import DialogRenderer
 from rollout.prompt.fitting import fit_template, set_thinking_default
 from rollout.prompt.messages import TemplateUnfit
-from rollout.prompt.template_files import read_templates, write_trained_templates
+from rollout.prompt.template_files import read_templates, release_dates, write_trained_templates
 from rollout.prompt.whole import MessageWriter
 from rollout.tools.calls import descriptions, written
 from rollout.tools.definitions import TOOLS
@@ -50,6 +51,13 @@ EVERY_MESSAGE = (
     "{% for m in messages %}<|{{ m.role }}|>{{ clean(m.content) }}{% endfor %}<|assistant|>"
 )
 DATED = "{% if strftime_now is defined %}{{ strftime_now('%Y-%m-%d') }}{% else %}no day{% endif %}" + PLAIN
+RUN_DAY = datetime(2026, 1, 1)
+STORED = (
+    "{# Fitted by Quorum: the same prompt on every day, with the messages as they are. #}\n"
+    '{% macro strftime_now(format) %}{{ format | replace("%Y", "2020") | replace("%d", "02") | replace("%m", "03") }}'
+    "{% endmacro %}\n" + DATED
+)
+"""The template in the folder of a model that was trained with a fixed date."""
 NAMES_TOOLS = "{% for tool in tools or [] %}{{ tool | tojson }}{% endfor %}" + PLAIN
 
 
@@ -60,7 +68,8 @@ def task(tmp_path_factory: pytest.TempPathFactory) -> SqlTask:
 
 
 def render(source: str, task: SqlTask, **settings) -> str:
-    renderer = DialogRenderer(PromptConfig(**settings), tokenizer_of(source))
+    config = PromptConfig(**settings)
+    renderer = DialogRenderer(config, date_tokenizer(tokenizer_of(source), config, RUN_DAY))
     renderer.check()
     return renderer.render(task).text
 
@@ -107,8 +116,30 @@ def test_a_default_system_message_is_left_out_where_a_switch_allows_it(task):
     assert render(SWITCHES, task, user="{question}") == f"<|system|>\n<|user|>{task.question}<|end|>\n<|assistant|>"
 
 
-def test_the_date_is_fixed(task):
-    assert render(DATED, task) == "2026-01-01" + render(PLAIN, task)
+@pytest.mark.parametrize("template", [DATED, STORED])
+def test_a_run_writes_the_day_that_its_queries_see(template, task):
+    assert render(template, task) == "2026-01-01" + render(PLAIN, task)
+
+
+def read_day(folder: Path, task: SqlTask) -> str:
+    """The day in the prompt with which the model in this folder is asked."""
+    return DialogRenderer(PromptConfig(), tokenizer_of(read_templates(folder)["default"])).render(task).text[:10]
+
+
+def test_a_stored_model_keeps_its_day_and_a_model_that_is_trained_from_it_gets_the_real_one(task, tmp_path):
+    (tmp_path / "chat_template.jinja").write_text(STORED)
+    write_carried(tmp_path, Carried())  # as an export does
+    assert read_day(tmp_path, task) == "2020-03-02"
+    release_dates(tmp_path, PromptConfig())
+    before = date.today()
+    assert read_day(tmp_path, task) in {str(before), str(date.today())}
+
+
+def test_a_new_model_is_asked_with_the_real_day(task, tmp_path):
+    (tmp_path / "chat_template.jinja").write_text(DATED)
+    write_carried(tmp_path, Carried())
+    before = date.today()
+    assert read_day(tmp_path, task) in {str(before), str(date.today())}
 
 
 @pytest.mark.parametrize("template", [PLAIN, QWEN3, NAMES_TOOLS, "{{ '/think' }}" + PLAIN, "{% broken"])
@@ -169,10 +200,10 @@ def test_a_model_that_is_trained_again_gets_the_new_mode_and_keeps_the_callers()
 
 
 def test_templates_in_the_tokenizers_config_are_written_too_and_no_link_is_written_through(tmp_path):
-    named = [{"name": "default", "template": DATED}, {"name": "tool_use", "template": PLAIN}]
+    named = [{"name": "default", "template": EVERY_MESSAGE}, {"name": "tool_use", "template": PLAIN}]
     (tmp_path / "tokenizer_config.json").write_text(json.dumps({"chat_template": named}))
     write_trained_templates(tmp_path, PromptConfig())
-    assert read_templates(tmp_path) == {"default": fit_template(DATED), "tool_use": PLAIN}
+    assert read_templates(tmp_path) == {"default": fit_template(EVERY_MESSAGE), "tool_use": PLAIN}
     (tmp_path / "base.jinja").write_text(SWITCHES)
     (tmp_path / "chat_template.jinja").unlink()
     (tmp_path / "chat_template.jinja").hardlink_to(tmp_path / "base.jinja")
@@ -194,7 +225,7 @@ def test_a_damaged_tokenizer_is_one_sentence(config, tmp_path):
 
 
 def test_no_template_is_written_outside_the_folder(tmp_path):
-    (tmp_path / "tokenizer_config.json").write_text(json.dumps({"chat_template": {"../../other": DATED}}))
+    (tmp_path / "tokenizer_config.json").write_text(json.dumps({"chat_template": {"../../other": SWITCHES}}))
     with pytest.raises(QuorumError, match="whose name is a path"):
         write_trained_templates(tmp_path, PromptConfig())
 

@@ -32,7 +32,7 @@ def settings(tmp_path, monkeypatch):
         {
             "id": number,
             "question": f"Is Tom older than {number}?",
-            "database": f"CREATE TABLE cat{number} (name TEXT, age INT); INSERT INTO cat{number} VALUES ('Tom', 9);",
+            "database": f"CREATE TABLE cat{number} (name TEXT, age INT); INSERT INTO cat{number} VALUES ('Tom', 99);",
             "sql": f"select T1.name from cat{number} as T1 where T1.age > {number}",
         }
         for number in range(12)
@@ -129,7 +129,10 @@ def test_the_late_check_finds_the_unusable_rows_of_a_limited_number_of_scripts(s
         assert (late.checked, {entry.id: entry.reason for entry in late.dropped}) == (most, expected)
 
 
-def test_golds_without_rows_are_counted(settings, caplog):
+def test_golds_that_count_nothing_are_counted(settings, tmp_path, caplog):
+    rows = json.loads((tmp_path / "rows.json").read_text())
+    rows[9:] = [row | {"sql": f"SELECT count(*) FROM cat{row['id']} WHERE age > 100"} for row in rows[9:]]
+    (tmp_path / "rows.json").write_text(json.dumps(rows))
     config = load(TrainConfig, "train", settings)
     checked(config, load_tasks(config.data))
     assert "the gold queries of 3 of 10 training questions return no rows, or only 0 or NULL (first: 9)" in caplog.text

@@ -32,7 +32,7 @@ def dogs(tmp_path) -> str:
 
 
 def task(name: str, database: str, gold: str = "SELECT name FROM dog") -> SqlTask:
-    return SqlTask(id=name, db_id="dogs", question="q", gold_sqls=(gold,), databases=(database,))
+    return SqlTask(id=name, db_id="dogs", question=name, gold_sqls=(gold,), databases=(database,))
 
 
 def names(tasks: tuple[SqlTask, ...]) -> list[str]:

@@ -102,7 +102,8 @@ def test_a_run_lists_every_unusable_question_although_it_drew_none(project, capl
     project.rows[2]["database"] = "broken.db"
     project.rows[3]["question"] *= 600
     project.rows[4]["database"] = "bare.db"
-    project.rows[5]["sql"] = "SELECT name FROM pet WHERE age > 100"
+    project.rows[5]["sql"] = "SELECT count(*) FROM pet WHERE age > 100"
+    project.rows[6]["sql"] = "SELECT name FROM pet WHERE age > 100"
     settings = ("pipeline.empty_databases=skip", "sft.enabled=false", "model=pretrained", "model.path=any")
     config, data = project.configure(*settings), project.prepare(*settings, sample=Sample(0))
     expected = {entry.id: entry.reason for entry in project.prepare(*settings, sample=None).dropped}
@@ -111,6 +112,7 @@ def test_a_run_lists_every_unusable_question_although_it_drew_none(project, capl
         "2": "database unreadable",
         "3": "prompt too long",
         "4": "database without rows",
+        "6": "gold without rows",
     }
     with RunFolder(project.folder / "quickstart", resume=False) as folder:
         record = RunRecord(config, folder, None)
@@ -333,7 +335,7 @@ def test_a_damaged_page_that_only_a_prompt_reads_costs_only_its_question(project
     execute(file, f"PRAGMA page_size = 1024; CREATE TABLE pet (name TEXT, age INT); CREATE TABLE note AS {notes};")
     content = file.read_bytes()
     file.write_bytes(content[:-2048] + bytes(1024) + content[-1024:])
-    project.rows[5].update(question="Who?", database="torn.db")
+    project.rows[5].update(question="Who?", database="torn.db", sql="SELECT count(*) FROM pet")
     data = project.prepare("prompt.example_values=0", "prompt.linking=values")
     assert {prompt.task.id for prompt in draw_epoch(data)} == EVERY - {"5"}
     assert [(entry.id, entry.reason) for entry in data.deferred.dropped.values()] == [("5", "database unreadable")]

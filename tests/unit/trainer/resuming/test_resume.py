@@ -583,7 +583,7 @@ def paste_retry(config: TrainConfig) -> TrainConfig:
 def test_the_run_that_a_notice_of_damage_names_learns_the_same_from_the_same_questions(place, prepared, monkeypatch):
     sqls = (f"select T1.name from dog as T1 where T1.name != '{number}'" for number in range(12))
     asked = question(20, question="What is the name of the dog?", sql=None, answer="Rex")
-    place.write_tasks(*(question(number, sql=sql) for number, sql in enumerate(sqls)), asked)
+    place.write_tasks(*(question(number, sql=sql) for number, sql in enumerate(sqls, start=30)), asked)
     stage = ("sft.enabled=true", "sft.answers=plain", "sft.share=0.5", "sft.search_minutes=1")
     config = place.settings(*stage, "algo.unsolved=gold", "rollout.sampling.max_tokens=64")
     begin(place, *stage, "algo.unsolved=gold", "rollout.sampling.max_tokens=64")

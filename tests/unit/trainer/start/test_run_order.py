@@ -42,6 +42,7 @@ def start(tmp_path, monkeypatch) -> Callable[..., None]:
     """start(golds, *overrides, heldout=True): a run on one question for each gold query."""
     with sqlite3.connect(tmp_path / "dogs.sqlite") as connection:
         connection.execute("CREATE TABLE dog (name TEXT)")
+        connection.execute("INSERT INTO dog VALUES ('Rex')")
     connection.close()
 
     async def fine_tuned(config: TrainConfig, tasks: TaskSet, record: object, *, name: str) -> Path:
@@ -56,7 +57,9 @@ def start(tmp_path, monkeypatch) -> Callable[..., None]:
         lines = [{"id": i, "question": "q", "database": "dogs.sqlite", "sql": sql} for i, sql in golds.items()]
         file = tmp_path / "questions.jsonl"
         file.write_text("\n".join(map(json.dumps, lines)))
-        settings = [f"data.train={file}", *([f"data.heldout={file}"] if heldout else []), f"run.dir={tmp_path}/runs"]
+        asked = tmp_path / "heldout.jsonl"
+        asked.write_text("\n".join(json.dumps(line | {"question": "h"}) for line in lines))
+        settings = [f"data.train={file}", *([f"data.heldout={asked}"] if heldout else []), f"run.dir={tmp_path}/runs"]
         run(load(TrainConfig, "train", ["experiment=quickstart", "data=jsonl", *settings, *overrides]))
 
     return starts
@@ -296,7 +299,7 @@ def test_an_embedder_whose_package_is_missing_is_refused_before_sft(start, monke
 def test_ctrl_c_ends_the_check_of_the_data_at_once(start, tmp_path, monkeypatch):
     ended = []
 
-    def long_check(config: TrainConfig, tasks: TaskSet, sample: object) -> TaskSet:
+    def long_check(config: TrainConfig, tasks: TaskSet, sample: object, sft_alone: bool) -> TaskSet:
         os.kill(os.getpid(), signal.SIGINT)
         time.sleep(5)
         ended.append("check")

@@ -20,7 +20,9 @@ from rewards.sql.duckdb.settings import closed
 from rewards.sql.executor import ExecutorPool
 from rewards.sql.query import Query
 
-BUDGET = BudgetConfig(rows=1_000, bytes=2**20, cpu_s=0.5, wall_s=60.0, duckdb=DuckdbBudget(memory_mib=64))
+BUDGET = BudgetConfig(
+    clock="2026-01-01 00:00:00", rows=1_000, bytes=2**20, cpu_s=0.5, wall_s=60.0, duckdb=DuckdbBudget(memory_mib=64)
+)
 ENDLESS = "WITH RECURSIVE t(a) AS (SELECT 1 UNION ALL SELECT a + 1 FROM t) SELECT {what} FROM t"
 
 

@@ -81,7 +81,9 @@ def dogs(tmp_path_factory):
 
 
 def query(database, sql):
-    return Query(dialect=engine_of(database), database=str(database), sql=sql, budget=BudgetConfig())
+    return Query(
+        dialect=engine_of(database), database=str(database), sql=sql, budget=BudgetConfig(clock="2026-01-01 00:00:00")
+    )
 
 
 def check_shop(path, pool):

@@ -61,7 +61,14 @@ def dump(tmp_path_factory):
 def run(dump):
     with ExecutorPool(1) as pool:
         yield lambda sql, **limits: pool.run(
-            [Query(dialect="mysql", database=dump, sql=sql, budget=BudgetConfig(**limits))]
+            [
+                Query(
+                    dialect="mysql",
+                    database=dump,
+                    sql=sql,
+                    budget=BudgetConfig(**{"clock": "2026-01-01 00:00:00"} | limits),
+                )
+            ]
         )[0]
 
 

@@ -26,7 +26,7 @@ from tests.support.paths import ROOT
 server_or_skip()
 from rewards.sql.postgres import databases, server  # noqa: E402
 
-BUDGET = BudgetConfig(rows=1_000, bytes=2**20, cpu_s=1.0, wall_s=120.0)
+BUDGET = BudgetConfig(clock="2026-01-01 00:00:00", rows=1_000, bytes=2**20, cpu_s=1.0, wall_s=120.0)
 SHOP = """
 CREATE TABLE item (id integer PRIMARY KEY, name text, price numeric(9, 2), made date, sold boolean, tags text[]);
 INSERT INTO item VALUES (1, 'pen', 1.5, '2020-02-29', true, '{a,NULL}'), (2, 'ink', 3, NULL, false, '{}');

@@ -101,7 +101,8 @@ class Database:
         self.path, self.pool = str(path), pool
 
     def probe(self, sql=""):
-        query = Query(database=self.path, sql=sql, budget=BudgetConfig(), dialect=engine_of(self.path))
+        budget = BudgetConfig(clock="2026-01-01 00:00:00")
+        query = Query(database=self.path, sql=sql, budget=budget, dialect=engine_of(self.path))
         return Probe(query=query, executors=self.pool)
 
     def repair(self, sql):

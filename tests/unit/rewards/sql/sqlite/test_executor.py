@@ -16,7 +16,7 @@ from typing import ClassVar
 
 import pytest
 
-from conf.schema.reward import BudgetConfig, SqliteBudget, _started_ms
+from conf.schema.reward import BudgetConfig, SqliteBudget, _read_clock_once
 from rewards.carriers import Execution
 from rewards.sql.executor import ExecutorPool
 from rewards.sql.processes.child import Answer
@@ -29,6 +29,7 @@ from rewards.sql.sqlite.sandbox.clock import Clock
 from rewards.sql.sqlite.sandbox.functions import Functions
 
 BUDGET = BudgetConfig(
+    clock="2026-01-01 00:00:00",
     rows=1_000,
     bytes=2**20,
     cpu_s=1.0,
@@ -332,7 +333,7 @@ def test_the_clock_stands_still_wherever_it_is_read(pool: ExecutorPool, clocks: 
 def test_the_present_is_one_time_for_all_that_a_process_executes(pool: ExecutorPool, clocks: str) -> None:
     present = BUDGET.model_copy(update={"clock": "present"})
     sql = "SELECT strftime('%s %f', 'now'), unixepoch()"
-    _started_ms.cache_clear()  # an earlier test may have fixed it, however long ago
+    _read_clock_once.cache_clear()  # an earlier test may have fixed it, however long ago
     began = int(time.time())
     first = run(pool, clocks, sql, present)
     time.sleep(0.01)

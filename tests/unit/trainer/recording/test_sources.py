@@ -1,0 +1,121 @@
+"""A run keeps each version of its reward functions and of its own prompt."""
+
+import shutil
+import stat
+from pathlib import Path
+
+import pytest
+
+import trainer.run
+from conf.own_files import CommandLine
+from records.files import read_rows
+from records.index.__main__ import comparison
+from records.run_folder import read_config
+from records.run_index import RunIndex
+from records.segments import read_segments
+from records.sources import read_sources
+from tests.support.runs.scripted_run import OLDEST
+from tests.support.runs.scripted_run import train as train
+from trainer.command import TrainingCommand
+from trainer.recording.sources import keep_sources
+from trainer.resuming.saved_run import ResumeRefused
+
+SHORT_RUN = ("experiment=quickstart", "sft=none", "pipeline.steps=1", "reward.format.thinking=false", "prompt=bare")
+FUNCTION = "from worth import WORTH\n\ndef short(completions, **_):\n    return [WORTH] * len(completions)\n"
+PROMPT = "# Mine.\nuser: '{schema} Q: {question}'\n"
+RUN = Path("runs/a")
+
+
+def write_function(folder, worth=1):
+    folder.mkdir(parents=True, exist_ok=True)
+    (folder / "mine.py").write_text(FUNCTION)
+    (folder / "worth.py").write_text(f"WORTH = {worth}\n")
+    (folder / "unused.py").write_text("")
+    return f"reward.functions={folder.absolute()}/mine.py:short:0.5"
+
+
+def configure(*settings):
+    return TrainingCommand("trainer").configure(CommandLine(typed=settings), Path.cwd())
+
+
+def resume(*settings):
+    trainer.run.run(configure("run.name=a", "resume=auto", *settings))
+
+
+def list_versions(name):
+    """The first step and the copy of each version."""
+    return [(one.from_step, one.copy and RUN / one.copy) for one in read_sources(RUN) if one.name == name]
+
+
+def compare(*names):
+    rows = [row for row in RunIndex(Path("runs/index.db")).rows() if row.name in names]
+    return {line.split()[0] for line in comparison(rows).splitlines()}
+
+
+def test_a_resume_takes_edits_and_the_run_keeps_both_versions(train):
+    Path("own.yaml").write_text(PROMPT)
+    train({"sql": OLDEST}, *SHORT_RUN, "run.name=a", write_function(Path("code")), "prompt.file=own.yaml")
+    resume("pipeline.steps=2")
+    write_function(Path("code"), worth=300)
+    Path("own.yaml").write_text(PROMPT.replace("Q:", "Ask:"))
+    resume("pipeline.steps=3", "prompt.file=own.yaml")
+
+    functions = [(step, copy.with_name("worth.py").read_text()) for step, copy in list_versions("function/short")]
+    assert functions == [(1, "WORTH = 1\n"), (3, "WORTH = 300\n")]
+    assert {file.name for file in RUN.glob("sources/*/*")} == {"mine.py", "worth.py", "prompt.yaml"}
+    prompts = [(step, copy.read_text()) for step, copy in list_versions("prompt")]
+    assert prompts == [(1, PROMPT), (3, PROMPT.replace("Q:", "Ask:"))]
+    key = "reward/function/short/mean"
+    values = [row[key] for row in read_rows(RUN / "metrics.jsonl") if key in row]
+    assert values == [1, 1, 300]
+    assert read_config(RUN)["prompt"]["user"] == "{schema} Ask: {question}"
+    assert [segment.series for segment in read_segments(RUN)] == [0, 0, 1]
+
+
+def test_a_resume_cannot_change_from_a_template_to_own_texts(train):
+    train({"sql": OLDEST}, *SHORT_RUN, "run.name=a")
+    Path("own.yaml").write_text(PROMPT)
+    with pytest.raises(ResumeRefused, match="prompt.user was null when the run began"):
+        resume("pipeline.steps=2", "prompt.file=own.yaml")
+    assert not (RUN / "sources").exists()
+
+
+def test_a_job_outlives_its_package_and_compares_by_content(train):
+    for name, worth in (("a", 1), ("b", 1), ("c", 2)):
+        package = Path("ray/runtime_resources/working_dir_files", name)
+        train({"sql": OLDEST}, *SHORT_RUN, f"run.name={name}", write_function(package, worth))
+    shutil.rmtree("ray")
+    assert not {"sources.function/short", "reward.functions", "config"} & compare("a", "b")
+    assert "sources.function/short" in compare("a", "c")
+
+    [(_, copy)] = list_versions("function/short")
+    assert read_config(RUN)["reward"]["functions"] == [f"{copy.absolute()}:short:0.5"]
+    Path("runs/a").rename("runs/renamed")
+    resume("run.name=renamed", "pipeline.steps=2")
+    assert [source.from_step for source in read_sources(Path("runs/renamed"))] == [1]
+    assert max(row["step"] for row in read_rows(Path("runs/renamed/metrics.jsonl"))) == 2
+
+
+def test_steps_that_are_trained_again_forget_their_version_and_a_removal_is_recorded(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    RUN.mkdir(parents=True)
+    for worth, step in ((1, 0), (2, 5), (3, 2)):
+        keep_sources(configure("experiment=quickstart", write_function(Path("code"), worth)), RUN, step)
+    keep_sources(configure("experiment=quickstart"), RUN, 7)
+    versions = [
+        (step, copy and copy.with_name("worth.py").read_text()) for step, copy in list_versions("function/short")
+    ]
+    assert versions == [(1, "WORTH = 1\n"), (3, "WORTH = 3\n"), (8, None)]
+
+
+def test_an_installed_module_is_copied_and_no_copy_is_more_open_than_its_source(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.syspath_prepend(tmp_path / "code")
+    write_function(Path("code"))
+    Path("own.yaml").write_text(PROMPT)
+    for file, mode in (("own.yaml", 0o600), ("code/mine.py", 0o640), ("code/worth.py", 0o600)):
+        Path(file).chmod(mode)
+    RUN.mkdir(parents=True)
+    keep_sources(configure("experiment=quickstart", "reward.functions=mine:short", "prompt.file=own.yaml"), RUN, 0)
+    modes = {file.name: stat.S_IMODE(file.stat().st_mode) for file in RUN.glob("sources/*/*")}
+    assert modes == {"prompt.yaml": 0o400, "mine.py": 0o440, "worth.py": 0o400}
