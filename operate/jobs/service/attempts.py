@@ -136,12 +136,12 @@ class Attempts:
             if status == "SUCCEEDED" or files.has_succeeded or (has_scores and not _has_failed(on_ray)):
                 self._queue.end(job, "SUCCEEDED", "")
             elif job.stopped_by is not None:
-                self._queue.end(job, "STOPPED", f"stopped by {job.stopped_by}")
+                self._queue.end(job, "STOPPED", files.describe_stop(f"stopped by {job.stopped_by}"))
             elif job.parking:
                 files.note("the job goes on waiting without its driver, to make room on the head")
                 self._queue.close_attempt(job)
             elif status == "STOPPED":
-                self._queue.end(job, "STOPPED", "stopped through Ray's own address")
+                self._queue.end(job, "STOPPED", files.describe_stop("stopped through Ray's own address"))
             elif job.ray_id in self._ended_on_full_disk:
                 self._interrupt(job, _FULL_DISK, counts=False)
             elif on_ray is None:

@@ -15,6 +15,7 @@ from operate.jobs.service.run_progress import find_round, read_benchmark, read_t
 from records.checkpoint import finished_checkpoints, step_of
 from records.job_driver import BEGUN, LOG, SUCCEEDED
 from records.run_folder import CHECKPOINTS, SUMMARY, read_summary
+from trainer.recording.saved_step import describe_saved
 
 PART_BYTES = 2**20
 ERROR = "error.txt"
@@ -56,6 +57,13 @@ class JobFiles:
             if is_own and summary is not None:
                 return summary["error"] or None
         return None
+
+    def describe_stop(self, how: str) -> str:
+        """`how` it was stopped, and the step from which a training would go on."""
+        with suppress(*READ_FAULTS):
+            if saved := describe_saved(self._job.folder):
+                return f"{how}; {saved}"
+        return how
 
     def give_up_attempt(self) -> None:
         """Ends its driver, should it still live."""

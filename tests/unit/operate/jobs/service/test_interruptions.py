@@ -1,5 +1,6 @@
 """What the end of a driver, of Ray or of the service means for a job."""
 
+import asyncio
 import json
 import shlex
 import sqlite3
@@ -14,7 +15,9 @@ from operate.jobs.service.attempts import MAX_FRUITLESS
 from operate.jobs.service.dispatcher import REFUSED_S
 from operate.jobs.service.messages import Order
 from operate.jobs.service.store import JobStore, StoreUnusable
+from records.checkpoint import CheckpointStore, RunState
 from records.job_driver import LOG, SUCCEEDED
+from records.run_folder import CHECKPOINTS
 from tests.support.commands.job_service import PACKAGE, Stepped, wait_until
 from tests.support.paths import ROOT
 
@@ -39,6 +42,18 @@ def test_after_a_power_cut_every_job_goes_on_in_its_place_and_ended_ones_stay_en
     assert messages["stopped"] == "stopped by second"
     assert shlex.split(again.ray.attempt("running").entrypoint)[-3:] == ["trainer", "run.name=running", "resume=auto"]
     assert again.ray.packages[0].read_bytes() == PACKAGE
+
+
+def test_a_stopped_job_names_the_step_that_is_saved_also_after_a_kill(service):
+    service.submit("mine")
+    checkpoints = service.queue.store.find("mine").folder / CHECKPOINTS
+    state = RunState(step=12, version=12, consumed=48, seed=0, wall_s=1.0)
+    asyncio.run(CheckpointStore(checkpoints, keep=2).save(state, lambda folder: asyncio.sleep(0)))
+    (checkpoints / ".step-000017.writing").mkdir()
+    service.queue.stop("mine", Order(by="second"))
+    service.step()
+    service.step()
+    assert service.read("message") == {"mine": "stopped by second; step 12 is saved"}
 
 
 def test_a_restart_of_the_service_alone_disturbs_no_driver(service, tmp_path):
