@@ -142,7 +142,8 @@ class Copier:
 
                 copy_parquet(file, target, self._replacer, partial(self._relinked, file))
             case "cells":
-                copy_cells(file, target, self._replacer, partial(self._relinked_cell, file))
+                relink = partial(self._relinked_cell, file)
+                copy_cells(file, target, self._replacer, relink, is_table=file in self._tables)
             case "json":
                 _write(target, self._json(file))
             case _ if _is_semantic(file):

@@ -5,9 +5,10 @@ All functions only read if there is no target, and raise DataError.
 
 import csv
 import os
-from collections.abc import Callable
+from collections.abc import Callable, Iterable, Iterator
 from dataclasses import replace
 from pathlib import Path
+from tempfile import TemporaryDirectory
 from typing import Any
 
 import yaml
@@ -19,8 +20,12 @@ from rewards.tables.records import read_lines_text
 from rewards.tables.settings import read_settings
 
 
-def copy_cells(source: Path, target: Path | None, replacer: Replacer, relink: Callable[[str, Any], Any]) -> None:
-    """`relink` gives the new value of a cell that names databases, and None for other cells."""
+def copy_cells(
+    source: Path, target: Path | None, replacer: Replacer, relink: Callable[[str, Any], Any], *, is_table: bool
+) -> None:
+    """`relink` gives the new value of a cell that names databases, and None for other cells. A table of a database
+    loses its rows of totals, which a reader may not know again under a pseudonym.
+    """
     from rewards.tables.load import open_table, quotes_spaces  # they import DuckDB
     from rewards.tables.markers import OF_PROGRAMS
 
@@ -36,7 +41,8 @@ def copy_cells(source: Path, target: Path | None, replacer: Replacer, relink: Ca
             writer = csv.writer(new, delimiter=cells.layout.separator, lineterminator="\n", quoting=quoting)  # type: ignore[arg-type]
             if any(cells.header):
                 writer.writerow(replacer.name(name, source.stem) for name in cells.header)
-            for _, row in cells.rows:
+            rows = (row for _, row in cells.rows)
+            for row in _drop_totals(source, cells.header, rows) if is_table and target else rows:
                 replacer.begin_record(row)
                 writer.writerow(
                     cell if cell in OF_PROGRAMS else relink(name, cell) or replacer.value(cell, column)
@@ -46,6 +52,17 @@ def copy_cells(source: Path, target: Path | None, replacer: Replacer, relink: Ca
         raise DataError(str(error)) from error
 
 
+def _drop_totals(table: Path, header: list[str], rows: Iterable[list[str]]) -> Iterator[list[str]]:
+    import duckdb
+
+    from rewards.tables.load import load_table
+
+    with duckdb.connect(config={"threads": "1"}) as connection, TemporaryDirectory() as scratch:
+        totals = set(load_table(connection, table, '"t"', Path(scratch)).total_rows)
+    data = (row for row in rows if row != header or len(header) == 1)
+    return (row for place, row in enumerate(data) if place not in totals)
+
+
 def copy_settings(table: Path, target: Path | None, replacer: Replacer) -> None:
     """The settings of a table, as they hold for its copy: that is UTF-8, and has neither titles nor a footer."""
     try:
@@ -53,6 +70,8 @@ def copy_settings(table: Path, target: Path | None, replacer: Replacer) -> None:
     except FileUnreadable as error:
         raise DataError(str(error)) from error
     new = old.model_dump(exclude_defaults=True, exclude={"encoding", "footer", "sheet"})
+    if old.footer == 0:
+        new["footer"] = 0
     if old.header:
         new["header"] = 1
     if old.text:

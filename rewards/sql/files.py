@@ -35,9 +35,11 @@ from rewards.tables.layout import (
     is_text_file,
     list_entries,
 )
-from rewards.tables.limits import FileUnreadable
+from rewards.tables.limits import FileUnreadable, settings_file
 from rewards.tables.packed import FileUnfit, find_compression, measure_unpacked
 from rewards.tables.packed import read_head as read_packed_head
+from rewards.tables.sheets import list_several
+from rewards.tables.workbook import is_workbook
 
 SQLITE = (".sqlite",)
 SCRIPT_SUFFIX = ".pgsql"
@@ -113,14 +115,24 @@ def _begins_like_table(file: IO[bytes], name: str) -> bool:
 
 
 def is_table_set(database: str | Path) -> bool:
-    """Whether a database is a folder or an archive that has files with tables (table_sets.py)."""
+    """Whether a database is a folder or an archive that has files with tables, or a workbook with several tables
+    (table_sets.py).
+    """
     try:
+        if is_workbook(database) and not os.path.isdir(database):
+            settings = settings_file(database)
+            return _has_several_sheets(*located(database), located(settings)[1] if settings.exists() else None)
         if not os.path.isdir(database):
             is_archive = str(database).lower().endswith(ARCHIVE_SUFFIXES)
             return is_archive and _has_table(*located(database))
         return bool(find_candidates(list_entries(database), lambda entry: holds_table(os.path.join(database, entry))))
     except (DatabaseUnreadable, FileUnreadable):  # its reader reports that
         return False
+
+
+@lru_cache(maxsize=4096)
+def _has_several_sheets(workbook: str, stamp: Stamp, settings: Stamp | None) -> bool:
+    return bool(list_several(Path(workbook)))
 
 
 @lru_cache(maxsize=4096)
@@ -143,6 +155,8 @@ def _survey_archive(archive: str) -> tuple[list[str], Callable[[str], bool]]:
 
 def survey_tables(table_set: str | Path) -> tuple[list[str], list[str]]:
     """The entries of a folder or archive, and those with tables, as paths from there. Raises FileUnreadable."""
+    if is_workbook(table_set) and not os.path.isdir(table_set):
+        return [Path(table_set).name], [Path(table_set).name]
     if not os.path.isdir(table_set):
         entries, is_table = _survey_archive(str(table_set))
         return entries, choose_files(table_set, entries, is_table)

@@ -1,4 +1,5 @@
-"""A table set is a database of several files: a folder or an archive, with one table in each file.
+"""A table set is a database of several files: a folder or an archive, with one table in each file. A workbook
+with several tables is one too.
 
 An archive is unpacked once for each content, among the system's temporary files.
 """
@@ -11,9 +12,10 @@ from pathlib import Path
 from conf.output import move_into_place
 from rewards.sql.files import digest, is_single_table, is_table_set, located, make_own_folder, survey_tables
 from rewards.sql.schema import DatabaseUnreadable
-from rewards.tables.file_names import read_names
 from rewards.tables.folders import unpack_tables
 from rewards.tables.limits import FileUnreadable, settings_file
+from rewards.tables.sheets import name_tables
+from rewards.tables.workbook import is_workbook
 
 
 def list_tables(table_set: str | Path) -> list[Path]:
@@ -33,6 +35,8 @@ def locate_tables(table_set: str | Path) -> tuple[Path, list[str]]:
     try:
         if os.path.isdir(table_set):
             return Path(table_set), survey_tables(table_set)[1]
+        if is_workbook(table_set):
+            return Path(table_set).absolute().parent, [Path(table_set).name]
         return _unpack(table_set)
     except FileUnreadable as error:
         raise DatabaseUnreadable(str(error)) from error
@@ -55,7 +59,12 @@ def find_table_file(database: str, table: str) -> Path | None:
     if not is_table_set(database):
         return Path(database) if is_single_table(database) else None
     folder, paths = locate_tables(database)
-    return next((folder / file.path for file in read_names(paths, "") if file.table == table), None)
+    if len(paths) == 1:
+        return folder / paths[0]
+    try:
+        return next((folder / file.path for file in name_tables(folder, paths, "") if file.table == table), None)
+    except FileUnreadable as error:
+        raise DatabaseUnreadable(str(error)) from error
 
 
 def _unpack(archive: str | Path) -> tuple[Path, list[str]]:

@@ -77,15 +77,12 @@ def open_cells(
     sheet: str | None = None,
     header_line: int | None = None,
     shown: bool = False,
-    has_settings: bool = False,
 ) -> Cells:
-    """Like `read_cells`, but logs nothing, and takes what the user has decided. `header_line=0`: there is no header.
-    `has_settings`: the file is a table with settings (settings.py), which a note may name.
-    """
+    """Like `read_cells`, but logs nothing, and takes what the user has decided. `header_line=0`: there is no header."""
     layout = None
     source: Callable[[], Iterable[Row]]
     if path.suffix.lower() == ".xlsx":
-        rows, notes = read_sheet(path, sheet, shown=shown, has_settings=has_settings)
+        rows, notes = read_sheet(path, sheet, shown=shown, has_header_line=header_line is not None)
         source = partial(iter, rows)
     else:
         layout = find_layout(path, find_encoding(path, encoding), separator)

@@ -68,7 +68,7 @@ def convert_table(
     return _create(connection, table, source, profiles, decide(profiles))
 
 
-def _left_out(source: Source) -> dict[str, str]:
+def list_left_out(source: Source) -> dict[str, str]:
     """The conditions of rows that are no data."""
     cells = [f"c{index}" for index in range(len(source.header))]
     # The comparison is much faster than trim, and rules out nearly every row.
@@ -98,7 +98,7 @@ def _examine(
         f"CASE WHEN regexp_full_match({SLOT}, {quote_text(DRESSED)}) THEN {_DRESSED} ELSE {_TEXT} END) END"
     ).replace(SLOT, "cell")
     limit = "" if rows is None else f"LIMIT {rows}"
-    data = f"FROM {source.scan} WHERE NOT ({' OR '.join(_left_out(source).values())}) {limit}"
+    data = f"FROM {source.scan} WHERE NOT ({' OR '.join(list_left_out(source).values())}) {limit}"
     cells = f"SELECT unnest({list(profiles)}) AS place, unnest([{', '.join(f'c{one}' for one in profiles)}]) AS raw"
     found = connection.execute(
         f"SELECT place, {form} AS form, min(left(cell, 60)), count(*) "
@@ -124,7 +124,7 @@ def _create(
 ) -> Converted:
     # Sequences count what the pass changes, so that the file is read once.
     connection.execute("".join(f"CREATE OR REPLACE TEMP SEQUENCE {name};" for name in _COUNTERS))
-    tests = [f"WHEN {holds} THEN nextval('{name}') < 0" for name, holds in _left_out(source).items()]
+    tests = [f"WHEN {holds} THEN nextval('{name}') < 0" for name, holds in list_left_out(source).items()]
     columns = []
     for index, (profile, reading) in enumerate(zip(profiles, readings, strict=True)):
         cell = f"c{index}"

@@ -7,7 +7,7 @@ import os
 import re
 from collections import defaultdict
 from collections.abc import Collection, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from itertools import groupby
 from urllib.parse import unquote
 
@@ -47,6 +47,13 @@ class FileName:
     """The columns and values of folders such as year=2024."""
     is_shard: bool
     """Its own name says nothing, so its folder is the table."""
+    sheet: str | None = None
+    """For one of several sheets of a workbook, which is then its folder."""
+
+    @property
+    def shown(self) -> str:
+        """Its name in a message."""
+        return self.path if self.sheet is None else f"{self.path} [{self.sheet}]"
 
     @property
     def words(self) -> list[re.Match[str]]:
@@ -64,6 +71,17 @@ class FileName:
 def _is_label(words: Sequence[str], place: int) -> bool:
     is_counted = words[place] in _COUNTED and "".join(words[place + 1 : place + 2]).isdigit()
     return is_counted or words[place].isdigit() or words[place] in _MONTHS
+
+
+def read_sheet_names(sheets: Sequence[tuple[str, str | None]], set_name: str) -> list[FileName]:
+    """`read_names` for paths, each with a sheet or None. A workbook is named as a folder of its sheets would be.
+
+    >>> [(file.table, file.folder) for file in read_sheet_names([("sales.xlsx", "May"), ("sales.xlsx", "June")], "")]
+    [('May', 'sales'), ('June', 'sales')]
+    """
+    inner = [path if sheet is None else f"{os.path.splitext(path)[0]}/{sheet.strip()}.sheet" for path, sheet in sheets]
+    files = read_names(inner, set_name)
+    return [replace(file, path=path, sheet=sheet) for file, (path, sheet) in zip(files, sheets, strict=True)]
 
 
 def read_names(paths: Sequence[str], set_name: str) -> list[FileName]:

@@ -24,7 +24,7 @@ from rewards.tables.columns import Conventions, Profile, decide_columns, describ
 from rewards.tables.convert import Converted, Source, convert_table
 from rewards.tables.dates import EARLY_CENTURY, OPEN_YEARS
 from rewards.tables.derived_columns import add_derived_columns
-from rewards.tables.forms import ORDERS, TOTAL
+from rewards.tables.forms import ORDERS
 from rewards.tables.header import HEAD_ROWS, Row, count_filled, is_data, name_columns
 from rewards.tables.limits import MAX_DEPTH, FileEmpty, FileUnreadable, check_width
 from rewards.tables.markers import OF_PROGRAMS, Markers, apply_markers, describe_markers, find_markers, replace_markers
@@ -32,6 +32,8 @@ from rewards.tables.packed import PACKINGS, unpack_table
 from rewards.tables.profile import SAMPLED_CHARS, profile_cells
 from rewards.tables.scan import scan_copy, scan_directly, with_bare_nulls
 from rewards.tables.settings import TableSettings, advise, read_settings
+from rewards.tables.totals import Totals, describe_doubt, drop_rows, find_totals
+from rewards.tables.workbook import is_workbook, list_sheets
 
 _CHANGES = {
     "blank": "has rows of empty cells, which were left out",
@@ -39,8 +41,6 @@ _CHANGES = {
     "missing": "has cells such as NA among numbers or dates, which were read as NULL",
     "padded": "has texts with spaces around them, which were removed",
 }
-_LAST_ROWS = 1000
-"""So many rows at the end are searched for totals."""
 _SHOWN_COLUMNS = 40
 _PROFILED_ROWS = 200
 _NOTHING = Conventions()
@@ -62,6 +62,8 @@ class Loaded:
     """What other files could decide."""
     choices: Sequence[OpenChoice]
     """What nothing has decided."""
+    total_rows: Sequence[int]
+    """The rows that were left out because they sum up others: their places among the file's rows of data, from 0."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -70,6 +72,7 @@ class _Read:
     shown: Conventions = _NOTHING
     open: Conventions = _NOTHING
     choices: Sequence[OpenChoice] = ()
+    total_rows: Sequence[int] = ()
 
 
 def load_table(
@@ -78,6 +81,7 @@ def load_table(
     table: str,
     scratch: Path,
     *,
+    sheet: str | None = None,
     text: Sequence[str] = (),
     unconverted: Sequence[str] = (),
     beside: Conventions = _NOTHING,
@@ -87,14 +91,15 @@ def load_table(
 
     `scratch`: an empty folder. `text`: columns that the caller knows to be texts. `unconverted`: the same, but the
     file's marker for NULL holds in them. `beside`: what other files show. `assumed`: how to read what stays open.
+    `sheet`: one of several sheets, which share the settings of their workbook.
     """
     read = _Read()
     if path.suffix.lower() == ".parquet":
         _load_parquet(connection, path, table, scratch)
     else:
         with _unpacked(path, scratch) as plain:
-            settings = read_settings(path)
-            read = _load_cells(connection, plain, table, scratch, settings, text, unconverted, beside, assumed)
+            cells, settings = _open_sheet(plain, read_settings(path), sheet)
+            read = _load_cells(connection, cells, table, scratch, settings, text, unconverted, beside, assumed)
     known = Conventions(dates=read.shown.dates or beside.dates, decimal=read.shown.decimal or beside.decimal)
     derived = _derive(connection, path, table, scratch, known, assumed)
     made = connection.sql(f"FROM {table}")
@@ -109,6 +114,7 @@ def load_table(
         shown=read.shown,
         open=replace(read.open, dates=read.open.dates | derived.open.dates),
         choices=[*read.choices, *derived.choices],
+        total_rows=read.total_rows,
     )
 
 
@@ -164,9 +170,18 @@ def _load_parquet(connection: duckdb.DuckDBPyConnection, path: Path, table: str,
     raise FileUnreadable(f"{path} has a column that is nested more than {MAX_DEPTH} levels deep")
 
 
+def _open_sheet(path: Path, settings: TableSettings, sheet: str | None) -> tuple[Cells, TableSettings]:
+    """The cells, and the settings that hold for them. The setting `text` may also name columns of other sheets."""
+    if sheet is None:
+        return open_table(path, settings), settings
+    cells = open_table(path, settings.model_copy(update={"sheet": sheet}))
+    names = {name.lower() for name in name_columns(cells.header)}
+    return cells, settings.model_copy(update={"text": tuple(one for one in settings.text if one.lower() in names)})
+
+
 def _load_cells(
     connection: duckdb.DuckDBPyConnection,
-    path: Path,
+    cells: Cells,
     table: str,
     scratch: Path,
     settings: TableSettings,
@@ -175,8 +190,7 @@ def _load_cells(
     beside: Conventions,
     assumed: Assumption,
 ) -> _Read:
-    cells = open_table(path, settings)
-    names = name_columns(cells.header)
+    path, names = cells.path, name_columns(cells.header)
     unknown = next((name for name in settings.text if name.lower() not in map(str.lower, names)), None)
     if unknown is not None:
         raise FileUnreadable(f"{path} has no column {unknown!r}, which its setting `text` names")
@@ -202,6 +216,11 @@ def _load_cells(
         scan, blank = scan_copy(cells, scratch)
         converted, source = convert(scan), replace(source, scan=scan)
         converted.counts["blank"] += blank
+    totals = Totals() if settings.footer == 0 else find_totals(connection, table)
+    if totals.rows:  # a label such as Total may have made texts of a column of years
+        connection.execute(f"DROP TABLE {table}")
+        source = replace(source, scan=drop_rows(source, totals.rows))
+        converted = replace(convert(source.scan), counts=converted.counts)
     markers = Markers()
     if settings.missing is None:
         has_missing = converted.counts["missing"] > 0
@@ -215,10 +234,11 @@ def _load_cells(
     notes = [*cells.notes, *(f"{_CHANGES[name]} ({count:,})" for name, count in converted.counts.items() if count)]
     notes += describe_markers(path, markers)
     notes += _describe_texts(connection, path, table, settings, converted.notes)
-    notes += _find_totals(connection, path, table)
+    notes += totals.describe(path)
+    doubts = [describe_doubt(connection, path, table, totals)] if totals.doubtful else []
     centuries = _find_open_centuries(connection, path, table, converted.profiles) if settings.century is None else []
     read = _sum_up(notes, converted.profiles, settings, separator, markers)
-    return replace(read, choices=[*converted.choices, *centuries])
+    return replace(read, choices=[*converted.choices, *centuries, *doubts], total_rows=totals.rows)
 
 
 def _find_open_centuries(
@@ -275,16 +295,18 @@ def _describe_texts(
 
 def open_table(path: Path, settings: TableSettings) -> Cells:
     """The cells, without the footer, and with the first row among them if that is no header."""
+    sheets = list_sheets(path) if is_workbook(path) and settings.sheet is None else None
     cells = open_cells(
         path,
         encoding=settings.encoding,
         separator=settings.separator,
-        sheet=settings.sheet,
+        sheet=sheets.tables[0] if sheets and sheets.tables else settings.sheet,
         header_line=settings.header,
-        has_settings=True,
     )
     if not cells.header:
         raise FileEmpty(f"{path} holds no table: it is empty")
+    if sheets:
+        cells = replace(cells, notes=(*cells.notes, *sheets.describe()))
     if settings.footer:
         cells = replace(cells, source=partial(_drop_footer, cells.source, settings.footer))
     if settings.header is not None:
@@ -322,20 +344,3 @@ def quotes_spaces(cells: Cells) -> bool:
     mark = re.escape(cells.layout.separator)
     quoted = re.findall(f'(?:^|(?<=[{mark}\n]))"((?:[^"]|"")*+)"', head) if '" ' in head or ' "' in head else []
     return any(cell != cell.strip(" ") for cell in quoted)
-
-
-def _find_totals(connection: duckdb.DuckDBPyConnection, path: Path, table: str) -> list[str]:
-    made = connection.sql(f"FROM {table}")
-    texts = [f"c{place}" for place, kind in enumerate(made.types) if kind.id == "varchar"][:3]
-    if not texts or len(made.types) < 2:
-        return []
-    renamed = f"{table} AS t({', '.join(f'c{place}' for place in range(len(made.types)))})"  # one may be called rowid
-    last = f"SELECT {', '.join(texts)} FROM {renamed} WHERE rowid >= {len(made) - _LAST_ROWS} ORDER BY rowid"
-    rows = connection.execute(last).fetchall()
-    found = [(place, cell) for place, row in enumerate(rows) for cell in row if cell and TOTAL.fullmatch(cell)]
-    if not found:
-        return []
-    place, label = found[-1]
-    ends = len(found) == 1 and len(rows) - place <= 3
-    advice = advise(path, f"footer: {len(rows) - place}") if ends else "remove such rows"
-    return [f"has a row {label!r}, which counts as data: if it sums up other rows, {advice}"]

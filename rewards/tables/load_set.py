@@ -1,4 +1,4 @@
-"""Loads the files of a folder or archive into one database, and says what it did.
+"""Loads the files of a folder or archive, or the sheets of a workbook, into one database, and says what it did.
 
 Each file is read alone first. One that leaves something open is read again with what the others show: the other parts
 of its table, and for dates the whole folder. Parts are then united (wholes.py, unite.py).
@@ -12,14 +12,19 @@ from tempfile import TemporaryDirectory
 
 import duckdb
 
+from rewards.quoting import quote_name
 from rewards.tables.choices import Assumption, OpenChoice
 from rewards.tables.columns import Conventions
-from rewards.tables.file_names import FileName, choose_free, read_names
+from rewards.tables.evidence import Part
+from rewards.tables.file_names import FileName, choose_free
 from rewards.tables.layout import find_common_folder
 from rewards.tables.limits import FileEmpty, FileUnreadable
 from rewards.tables.load import Loaded, load_table
-from rewards.tables.unite import AS_WRITTEN, Connect, list_files, quote, unite_parts
-from rewards.tables.wholes import NO_HEADER, SKETCHED, Part, Whole, find_wholes, group_by_columns
+from rewards.tables.settings import advise, read_settings
+from rewards.tables.sheets import name_tables
+from rewards.tables.unite import AS_WRITTEN, Connect, add_name, carry_choices, list_files, unite_parts
+from rewards.tables.wholes import NO_HEADER, Whole, find_main_sheets, find_wholes, group_by_columns
+from rewards.tables.workbook import list_sheets
 
 _TOLD_PARTS = 3
 """The same note is told for so many parts of a table."""
@@ -44,7 +49,7 @@ def load_set(
     connect: Connect, folder: Path, paths: Sequence[str], name: str, scratch: Path, assumed: Assumption
 ) -> LoadedSet:
     """`paths` start at `folder`, which the user calls `name`. Raises FileUnreadable, duckdb.Error and OSError."""
-    return _SetLoader(connect, folder, read_names(paths, name), scratch, assumed).load()
+    return _SetLoader(connect, folder, name_tables(folder, paths, name), scratch, assumed).load()
 
 
 class _SetLoader:
@@ -61,20 +66,26 @@ class _SetLoader:
         if not self._loaded:
             raise FileUnreadable(f"{self._folder} holds no table: its files are empty")
         files = [file for file in self._files if file in self._loaded]
-        parts = [Part(file=file, types=self._loaded[file].types, rows=self._loaded[file].rows) for file in files]
-        parts = self._lend_headers(parts)
-        wholes = find_wholes(parts, self._sketch)
-        lines = list(self._describe_files(files, wholes))
+        parts = self._lend_headers([self._make_part(file) for file in files])
+        with self._connect() as connection:
+            wholes = find_wholes(connection, parts)
+        lines = [*self._describe_files(files, wholes), *self._check_sheets(parts)]
+        choices = [choice for file in files for choice in self._loaded[file].choices]
         taken = {file.table.lower() for file in files}
         for whole in wholes:
             name = choose_free(f"{whole.name}_all" if whole.name.lower() in taken else whole.name, taken)
             taken.add(name.lower())
-            lines += unite_parts(self._connect, whole, name, self._load_as_written)
+            united = unite_parts(self._connect, whole, name, self._load_as_written)
+            lines += united.notes
+            choices += [*united.choices, *carry_choices(choices, whole, name)]
+        for main in find_main_sheets(parts):
+            if main.file.folder.lower() not in taken:
+                taken.add(main.file.folder.lower())
+                add_name(self._connect, main.file.table, main.file.folder)
         lines += _describe_apart(parts, wholes)
-        if told := [file.path for file in empty if not file.is_shard]:
+        if told := [file.shown for file in empty if not file.is_shard]:
             lines.append(f"has empty files, which were left out: {', '.join(told)}")
         orders = self._gather(files).dates
-        choices = [choice for file in files for choice in self._loaded[file].choices]
         return LoadedSet(lines=lines, dates=min(orders) if len(orders) == 1 else None, choices=choices)
 
     def _load_each(self) -> list[FileName]:
@@ -98,6 +109,23 @@ class _SetLoader:
                     self._load_own(file)
         return empty
 
+    def _make_part(self, file: FileName) -> Part:
+        loaded = self._loaded[file]
+        try:
+            unite = read_settings(self._folder / file.path).unite
+        except FileUnreadable:  # only a Parquet file gets here, and its note tells the fault
+            unite = None
+        return Part(file=file, types=loaded.types, rows=loaded.rows, unite=unite)
+
+    def _check_sheets(self, parts: Sequence[Part]) -> Iterator[str]:
+        """Yields the notes on workbooks with several tables. Raises FileUnreadable for a setting that fits no sheet."""
+        for path in dict.fromkeys(part.file.path for part in parts if part.file.sheet is not None):
+            file = self._folder / path
+            columns = {name.lower() for part in parts if part.file.path == path for name in part.types}
+            if unknown := [name for name in read_settings(file).text if name.lower() not in columns]:
+                raise FileUnreadable(f"{file} has no column {unknown[0]!r}, which its setting `text` names")
+            yield from (f"({path}) {note}" for note in list_sheets(file).describe())
+
     def _lend_headers(self, parts: Sequence[Part]) -> list[Part]:
         """Of a file that was cut into numbered pieces, only the first has the header."""
         headers: dict[tuple[object, ...], list[str]] = {}
@@ -109,7 +137,9 @@ class _SetLoader:
             elif kind in headers:
                 with self._connect() as connection:
                     for own, name in zip(part.types, headers[kind], strict=True):
-                        connection.execute(f"ALTER TABLE {quote(part.file.table)} RENAME {own} TO {quote(name)}")
+                        connection.execute(
+                            f"ALTER TABLE {quote_name(part.file.table)} RENAME {own} TO {quote_name(name)}"
+                        )
                 part = replace(part, types=dict(zip(headers[kind], part.types.values(), strict=True)))
             named.append(part)
         return named
@@ -124,15 +154,15 @@ class _SetLoader:
 
     def _load_own(self, file: FileName) -> None:
         with self._connect() as connection:
-            connection.execute(f"DROP TABLE IF EXISTS {quote(file.table)}")
-            self._loaded[file] = self._load(connection, file, quote(file.table))
+            connection.execute(f"DROP TABLE IF EXISTS {quote_name(file.table)}")
+            self._loaded[file] = self._load(connection, file, quote_name(file.table))
 
     def _load_as_written(self, connection: duckdb.DuckDBPyConnection, part: Part, text: Sequence[str]) -> None:
         own = dict(zip(part.types, self._loaded[part.file].types, strict=True))  # its header may be lent
         self._load(connection, part.file, AS_WRITTEN, [own[name] for name in text])
         for name in own:
             if name != own[name]:
-                connection.execute(f"ALTER TABLE {AS_WRITTEN} RENAME {own[name]} TO {quote(name)}")
+                connection.execute(f"ALTER TABLE {AS_WRITTEN} RENAME {own[name]} TO {quote_name(name)}")
 
     def _load(
         self, connection: duckdb.DuckDBPyConnection, file: FileName, table: str, text: Sequence[str] = ()
@@ -144,17 +174,18 @@ class _SetLoader:
         try:
             with TemporaryDirectory(dir=self._scratch) as own:
                 return load_table(
-                    connection, path, table, Path(own), unconverted=text, beside=beside, assumed=self._assumed
+                    connection,
+                    path,
+                    table,
+                    Path(own),
+                    sheet=file.sheet,
+                    unconverted=text,
+                    beside=beside,
+                    assumed=self._assumed,
                 )
         except duckdb.InvalidInputException as error:
             reason = str(error).partition("\n")[0]
             raise FileUnreadable(f"{path} cannot be loaded as a table: {reason}") from error
-
-    def _sketch(self, part: Part, columns: Sequence[str]) -> list[int]:
-        hashed = f"hash({', '.join(map(quote, columns))})"
-        with self._connect() as connection:
-            smallest = f"SELECT min({hashed}, {SKETCHED}) FROM {quote(part.file.table)}"
-            return sorted(connection.execute(smallest).fetchall()[0][0] or ())
 
     def _describe_files(self, files: Sequence[FileName], wholes: Sequence[Whole]) -> Iterator[str]:
         """Of many parts only the first are described, and those with a note of a new kind."""
@@ -169,7 +200,7 @@ class _SetLoader:
                     told[key] = told.get(key, 0) + 1
                     if told[key] > _TOLD_PARTS:
                         continue
-                yield f"({file.path.removeprefix(around)}) {line}"
+                yield f"({file.shown.removeprefix(around)}) {line}"
 
 
 def _name_kind(note: str) -> str:
@@ -178,14 +209,15 @@ def _name_kind(note: str) -> str:
 
 
 def _describe_apart(parts: Sequence[Part], wholes: Sequence[Whole]) -> Iterator[str]:
-    owner = {part.file: place for place, whole in enumerate(wholes) for part in whole.parts}
-    for place, whole in enumerate(wholes):
-        patterns = {part.file.pattern for part in whole.parts}
-        if unlike := [part for part in parts if part.file.pattern in patterns and owner.get(part.file) != place]:
+    for whole in wholes:
+        patterns, columns = {part.file.pattern for part in whole.parts}, [part.columns.keys() for part in whole.parts]
+        if unlike := [part for part in parts if part.file.pattern in patterns and part.columns.keys() not in columns]:
             yield f"keeps {list_files(unlike)} apart from {list_files(whole.parts)}, because their columns differ"
-    for group in group_by_columns(parts):
-        if len({owner.get(part.file, part.file) for part in group}) > 1:
+    united = [{part.file for part in whole.parts} for whole in wholes]
+    for group in group_by_columns(part for part in parts if part.unite is not False):
+        if not any(all(part.file in files for part in group) for files in united):
+            advice = advise(Path(group[0].file.path), "unite: true")
             yield (
-                f"has the same columns in {list_files(group)}, which stay separate tables, so a question sees only "
-                "one: parts of one table have names that differ only in a number, and do not repeat each other's rows"
+                f"has the same columns in {list_files(group)}, which stay separate tables, as copies, sums or "
+                f"different things: if they are parts of one, {advice}"
             )

@@ -37,11 +37,14 @@ class TableSettings(BaseModel):
     """Whether the numbers and dates inside texts get columns of their own (derived.py)."""
     header: NonNegativeInt | None = None
     """The line that names the columns. 0: none does."""
-    footer: NonNegativeInt = 0
-    """Rows at the end that are no data, blank ones aside."""
+    footer: NonNegativeInt | None = None
+    """Rows at the end that are no data, blank ones aside. 0: all rows are data, also those that sum up others."""
     separator: str | None = Field(default=None, pattern='^[^"\r\n]$')
     encoding: str | None = None
     sheet: str | None = None
+    """The only sheet of a workbook that is read."""
+    unite: bool | None = None
+    """Whether the file is one table with the files, or its sheets with each other, that have the same columns."""
 
     @field_validator("missing", mode="before")
     @classmethod

@@ -103,11 +103,12 @@ def read_formats(path: Path, sheet: str) -> dict[tuple[int, int], str]:
         own = {int(one.attrib["numFmtId"]): one.attrib["formatCode"] for one in styles.iterfind("{*}numFmts/{*}numFmt")}
         known = _BUILT_IN | own
         codes = dict(enumerate(known.get(int(one.get("numFmtId", 0))) for one in styles.iterfind("{*}cellXfs/{*}xf")))
-        cells = _read_styles(archive, _find_sheet(archive, sheet))
+        cells = _read_styles(archive, find_sheet(archive, sheet))
         return {place: code for place, style in cells if (code := codes.get(style))}
 
 
-def _find_sheet(archive: zipfile.ZipFile, sheet: str) -> str:
+def find_sheet(archive: zipfile.ZipFile, sheet: str) -> str:
+    """The member with a sheet's cells. Raises KeyError and ElementTree.ParseError."""
     book = ElementTree.fromstring(archive.read("xl/workbook.xml"))
     own = {one.get("name"): one.attrib for one in book.iterfind("{*}sheets/{*}sheet")}[sheet]
     link = {name.rpartition("}")[2]: value for name, value in own.items()}["id"]

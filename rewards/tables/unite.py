@@ -7,16 +7,20 @@ folders say about the rows becomes columns.
 import re
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import AbstractContextManager
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import date
+from pathlib import Path
 
 import duckdb
 
-from rewards.quoting import quote_text
+from rewards.quoting import quote_name, quote_text
+from rewards.tables.choices import Assumption, OpenChoice
+from rewards.tables.evidence import Part
 from rewards.tables.file_names import YEAR, choose_free
 from rewards.tables.limits import PART_OF
 from rewards.tables.markers import is_missing
-from rewards.tables.wholes import Part, Whole
+from rewards.tables.settings import advise
+from rewards.tables.wholes import Whole
 
 AS_WRITTEN = '"/as written"'
 """A table's name that no file can have."""
@@ -49,20 +53,30 @@ class _Added:
     """As SQL, for each part."""
 
 
-def unite_parts(connect: Connect, whole: Whole, name: str, load_as_written: LoadAsWritten) -> list[str]:
-    """Creates the table `name`. Returns the notes for the user. Raises duckdb.Error, and what the loading raises."""
+@dataclass(frozen=True, kw_only=True, slots=True)
+class United:
+    """What is known of a whole that has been written."""
+
+    notes: Sequence[str]
+    choices: Sequence[OpenChoice]
+    """One for a doubtful whole."""
+
+
+def unite_parts(connect: Connect, whole: Whole, name: str, load_as_written: LoadAsWritten) -> United:
+    """Creates the table `name`. Raises duckdb.Error, and what the loading raises."""
     with connect() as connection:
         keys = dict.fromkeys(key for part in whole.parts for key in part.columns)
         columns = [_plan_column(connection, whole.parts, key) for key in keys]
         added = _plan_added(connection, whole, {column.name.lower() for column in columns})
-        declared = [f"{quote(column.name)} {column.type}" for column in columns]
-        declared += [f"{quote(column.name)} {column.type}" for column in added]
-        connection.execute(f"CREATE TABLE {quote(name)} ({', '.join(declared)})")
+        declared = [f"{quote_name(column.name)} {column.type}" for column in columns]
+        declared += [f"{quote_name(column.name)} {column.type}" for column in added]
+        connection.execute(f"CREATE TABLE {quote_name(name)} ({', '.join(declared)})")
     by_key, first_row = dict(zip(keys, columns, strict=True)), 0
     # A changed instance of the database has other rows, so a view follows the added columns where it can.
     tells_apart = len(set(zip(*(column.values for column in added), strict=True))) == len(whole.parts)
+    conditions = []
     for place, part in enumerate(whole.parts):
-        own = {quote(column.name): column.values[place] for column in added}
+        own = {quote_name(column.name): column.values[place] for column in added}
         rows = f"rowid >= {first_row} AND rowid < {first_row + part.rows}"
         if tells_apart:
             rows = " AND ".join(f"{column} IS NOT DISTINCT FROM {value}" for column, value in own.items())
@@ -71,11 +85,43 @@ def unite_parts(connect: Connect, whole: Whole, name: str, load_as_written: Load
             if whole.hides_parts:
                 _leave_view(connection, name, part, by_key, rows if tells_apart or "rowid" not in keys else None)
         first_row += part.rows
-    return list(_describe(whole, name, by_key, added))
+        conditions.append(rows)
+    key = [by_key[column].name for column in whole.key]
+    choices = [_leave_open(whole, name, conditions, key)] if whole.doubt else []
+    return United(notes=list(_describe(whole, name, by_key, added)), choices=choices)
 
 
-def quote(name: str) -> str:
-    return '"' + name.replace('"', '""') + '"'
+def carry_choices(choices: Sequence[OpenChoice], whole: Whole, name: str) -> Iterator[OpenChoice]:
+    """The choices about the rows of a part, as they hold for the table `name`."""
+    tables = {part.file.table for part in whole.parts}
+    for choice in choices:
+        for table, select in (stand_in for other in choice.alternatives for stand_in in other.stand_ins):
+            if table in tables:
+                moved = select.replace(f"main.{quote_name(table)}", f"main.{quote_name(name)}")
+                yield replace(choice, alternatives=(Assumption(stand_ins=((name, moved),)),))
+
+
+def add_name(connect: Connect, table: str, name: str) -> None:
+    """Lets queries call a table by a second name, which no model is offered."""
+    with connect() as connection:
+        connection.execute(f"CREATE VIEW {quote_name(name)} AS FROM {quote_name(table)}")
+        connection.execute(f"COMMENT ON VIEW {quote_name(name)} IS {quote_text(PART_OF + table)}")
+
+
+def _leave_open(whole: Whole, name: str, conditions: Sequence[str], key: Sequence[str]) -> OpenChoice:
+    """A result stands if it comes from one file, or if it is the same with each repeated row counted once."""
+    rows = f"SELECT * FROM main.{quote_name(name)}"
+    groups = [[f"{rows} WHERE {condition}"] for condition in conditions]
+    if key:
+        place = " ".join(f"WHEN {condition} THEN {number}" for number, condition in enumerate(conditions))
+        rank = f"rank() OVER (PARTITION BY {', '.join(map(quote_name, key))} ORDER BY CASE {place} END"
+        groups.insert(0, [f"{rows} QUALIFY {rank} {order}) = 1" for order in ("ASC", "DESC")])
+    setting = advise(Path(whole.parts[0].file.path), "unite: true", "unite: false")
+    question = f"whether {list_files(whole.parts)}, which {whole.doubt}, are parts of one table"
+    return OpenChoice(
+        cause=f"{question}: ask about one, or {setting}",
+        groups=tuple(tuple(Assumption(stand_ins=((name, select),)) for select in group) for group in groups),
+    )
 
 
 def _plan_column(connection: duckdb.DuckDBPyConnection, parts: Sequence[Part], key: str) -> _Column:
@@ -89,10 +135,10 @@ def _plan_column(connection: duckdb.DuckDBPyConnection, parts: Sequence[Part], k
 
 def _has_values(connection: duckdb.DuckDBPyConnection, part: Part, column: str) -> bool:
     """A file makes texts of a column that it leaves empty, or fills only with NA."""
-    test = f"{quote(column)} IS NOT NULL"
+    test = f"{quote_name(column)} IS NOT NULL"
     if part.types[column] == "VARCHAR":
-        test += f" AND NOT {is_missing(quote(column))}"
-    return bool(connection.execute(f"SELECT 1 FROM {quote(part.file.table)} WHERE {test} LIMIT 1").fetchall())
+        test += f" AND NOT {is_missing(quote_name(column))}"
+    return bool(connection.execute(f"SELECT 1 FROM {quote_name(part.file.table)} WHERE {test} LIMIT 1").fetchall())
 
 
 def _find_common_type(connection: duckdb.DuckDBPyConnection, types: set[str]) -> str:
@@ -109,7 +155,7 @@ def _plan_added(connection: duckdb.DuckDBPyConnection, whole: Whole, taken: set[
     names = dict.fromkeys(name for own in partitions for name in own if name.lower() not in taken)
     added = [_type_values(name, [own.get(name) for own in partitions]) for name in names]
     are_years = all(map(YEAR.fullmatch, whole.labels))
-    if whole.labels and not (are_years and _rows_tell_year(connection, whole)):
+    if whole.labels and not (are_years and not whole.doubt and _rows_tell_year(connection, whole)):
         name = choose_free("file_year" if are_years else "file_part", taken | set(map(str.lower, names)))
         added.append(_type_values(name, [label or None for label in whole.labels]))
     return added
@@ -123,8 +169,8 @@ def _rows_tell_year(connection: duckdb.DuckDBPyConnection, whole: Whole) -> bool
         kind = part.types.get(name, "")
         if not re.fullmatch("DATE|TIMESTAMP.*|BIGINT|INTEGER", kind):
             return not part.rows
-        own = quote(name) if "INT" in kind else f"year({quote(name)})"
-        other = f"SELECT 1 FROM {quote(part.file.table)} WHERE {own} IS DISTINCT FROM {year} LIMIT 1"
+        own = quote_name(name) if "INT" in kind else f"year({quote_name(name)})"
+        other = f"SELECT 1 FROM {quote_name(part.file.table)} WHERE {own} IS DISTINCT FROM {year} LIMIT 1"
         return not connection.execute(other).fetchall()
 
     labelled = list(zip(whole.parts, whole.labels, strict=True))
@@ -162,8 +208,10 @@ def _insert(
     # A file that has only F in a column of F and M has read it as false.
     if converted := [name for name in texts if part.types[name] != "VARCHAR"]:
         load_as_written(connection, part, converted)
-    cells = ", ".join([*(quote(name) if name else "NULL" for name in names), *added])
-    connection.execute(f"INSERT INTO {quote(whole)} SELECT {cells} FROM {AS_WRITTEN if converted else quote(table)}")
+    cells = ", ".join([*(quote_name(name) if name else "NULL" for name in names), *added])
+    connection.execute(
+        f"INSERT INTO {quote_name(whole)} SELECT {cells} FROM {AS_WRITTEN if converted else quote_name(table)}"
+    )
     connection.execute(f"DROP TABLE IF EXISTS {AS_WRITTEN}")
 
 
@@ -171,13 +219,13 @@ def _leave_view(
     connection: duckdb.DuckDBPyConnection, whole: str, part: Part, columns: dict[str, _Column], rows: str | None
 ) -> None:
     """`rows` is the condition of its rows. A part stays a table without one, and if the whole has other types."""
-    table, kind = quote(part.file.table), "TABLE"
+    table, kind = quote_name(part.file.table), "TABLE"
     own = {name: columns[key] for key, name in part.columns.items()}
     is_same = all(part.file.table not in one.filled or one.type == part.types[name] for name, one in own.items())
     if is_same and rows is not None:
-        cells = ", ".join(f"{quote(column.name)} AS {quote(name)}" for name, column in own.items())
+        cells = ", ".join(f"{quote_name(column.name)} AS {quote_name(name)}" for name, column in own.items())
         connection.execute(
-            f"DROP TABLE {table}; CREATE VIEW {table} AS SELECT {cells} FROM {quote(whole)} WHERE {rows}"
+            f"DROP TABLE {table}; CREATE VIEW {table} AS SELECT {cells} FROM {quote_name(whole)} WHERE {rows}"
         )
         kind = "VIEW"
     connection.execute(f"COMMENT ON {kind} {table} IS {quote_text(PART_OF + whole)}")
@@ -188,7 +236,7 @@ def _describe(whole: Whole, name: str, columns: dict[str, _Column], added: Seque
     note = f"has the table {name}, with the {rows:,} rows of {list_files(whole.parts)}"
     if added:
         note += f"; from their paths it gets {', '.join(column.name for column in added)}"
-    yield note
+    yield f"{note}; these {whole.doubt}, so a result that combines them is refused" if whole.doubt else note
     for key, column in columns.items():
         if lacking := [part for part in whole.parts if key not in part.columns]:
             yield f"has NULL in {name}.{column.name} for the rows of {list_files(lacking)}, which lack that column"
@@ -198,5 +246,5 @@ def _describe(whole: Whole, name: str, columns: dict[str, _Column], added: Seque
 
 
 def list_files(parts: Sequence[Part]) -> str:
-    shown = ", ".join(part.file.path for part in parts[:_SHOWN])
+    shown = ", ".join(part.file.shown for part in parts[:_SHOWN])
     return shown if len(parts) <= _SHOWN else f"{shown} and {len(parts) - _SHOWN:,} more files"

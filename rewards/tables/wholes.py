@@ -1,51 +1,33 @@
-"""Decides which files of a folder are parts of one table.
+"""Decides which files of a folder, or sheets of a workbook, are parts of one table.
 
-The same columns are not enough: two code lists have them too, and so do a file and its copy. Names that differ only in
-a year or a counter are strong evidence. Names that differ in words count only if nothing speaks for separate things.
+The same columns are not enough: a copy has them too, and so do a budget and the actual sales. Names say which files to
+compare, and their rows decide (evidence.py). Copies and sums of other files stay apart. Where the rows allow both parts
+and separate things, the whole is doubtful, and a result that combines its files is refused.
 """
 
 import os
 import re
 from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
-from dataclasses import dataclass
-from itertools import combinations
+from dataclasses import dataclass, replace
 
-from rewards.tables.file_names import YEAR, FileName, split_labels, split_shared
+import duckdb
+
+from rewards.tables.evidence import Evidence, Part
+from rewards.tables.file_names import YEAR, split_labels, split_shared
+from rewards.tables.forms import TOTAL
 from rewards.words import name_stem
 
-SKETCHED = 128
-"""So many of the smallest hashes stand for a table's rows."""
-_REPEATED_ROWS, _REPEATED_IDS = 0.8, 0.5
-_LEAST_COPIED = 3
 _LEAST_UNNAMED = 3
-"""Fewest files, and columns, of a whole whose parts share no word."""
+"""Fewest files, and columns, of a whole whose parts share no word and have other tables beside them."""
 _MOST_OFFERED = 8
-_LABELS = re.compile("(?i)name|label|title|desc|code")
+_MOST_COPIES = 8
 NO_HEADER = re.compile(r"column\d+")
-
-
-@dataclass(frozen=True, kw_only=True, slots=True)
-class Part:
-    """The table of one file.
-
-    >>> part = Part(file=file, types={"day": "DATE", "units": "BIGINT"}, rows=2)  # doctest: +SKIP
-    """
-
-    file: FileName
-    types: dict[str, str]
-    """By column, in their order."""
-    rows: int
-
-    @property
-    def columns(self) -> dict[str, str]:
-        """The names by their spelling without case and separators, where that tells them apart."""
-        folded = {re.sub(r"[ ._-]", "", name.lower()): name for name in self.types}
-        return folded if len(folded) == len(self.types) else {name.lower(): name for name in self.types}
+REPEATED, SAME_THINGS, NO_SIGN = "repeat each other's rows", "describe the same things", "may hold different things"
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class Whole:
-    """Files that are one table.
+    """Files that are one table, or may be.
 
     >>> whole = Whole(name="sales", parts=parts, labels=["2023", "2024"])  # doctest: +SKIP
     """
@@ -56,28 +38,56 @@ class Whole:
     labels: Sequence[str] = ()
     """What the name of each file says about its rows; none for shards."""
     hides_parts: bool = True
-    """False where the files may as well be separate things, such as population.csv and area.csv."""
+    """False where a question may as well be about one file."""
+    doubt: str = ""
+    """Why its files may be no parts. It continues "the files"."""
+    key: Sequence[str] = ()
+    """Where they repeat rows: the folded columns by which a row is known again."""
 
 
-Sketch = Callable[[Part, Sequence[str]], Sequence[int]]
-"""The SKETCHED smallest hashes of these columns of a part, sorted, with repeats."""
-
-
-def find_wholes(parts: Sequence[Part], sketch: Sketch) -> list[Whole]:
-    """No part is in two of them."""
-    shards = _group((part for part in parts if part.file.is_shard), lambda part: part.file.pattern)
+def find_wholes(connection: duckdb.DuckDBPyConnection, parts: Sequence[Part]) -> list[Whole]:
+    """A part is in one whole at most, and in one doubtful whole, which comes first."""
+    free = [part for part in parts if part.unite is not False]
+    shards = _group((part for part in free if part.file.is_shard), lambda part: part.file.pattern)
     wholes = [Whole(name=own[0].file.folder, parts=own) for group in shards for own in _split_unlike(group)]
-    named = [part for part in parts if not part.file.is_shard]
-    beside = {os.path.dirname(part.file.path) for part in named}
+    beside = {os.path.dirname(part.file.path) for part in parts if not part.file.is_shard}
     wholes = [whole for whole in wholes if len(whole.parts) > 1 or _needs_name(whole, beside)]
-    patterns = {part.file.table: part.file.pattern for part in named}
+    named = [part for part in free if not part.file.is_shard]
+    series = [whole for family in _group(named, _get_pattern) for whole in _judge_series(connection, family)]
     for group in group_by_columns(named):
-        if len({patterns[part.file.table] for part in group}) > 1 and (whole := _unite_by_words(group, parts, sketch)):
-            wholes.append(whole)
-    united = {part.file.table for whole in wholes for part in whole.parts}
-    for group in _group((part for part in named if part.file.table not in united), lambda part: part.file.pattern):
-        wholes += _unite_by_labels(group, sketch)
-    return wholes
+        if len(_group(group, _get_pattern)) == 1:
+            continue
+        tables = _list_tables(group)
+        inner = [whole for whole in series if _list_tables(whole.parts) & tables]
+        whole = _judge_named(connection, group, inner, parts)
+        if whole is None:
+            continue
+        # A series inside a doubtful whole is a table of its own, unless it would pass for the whole.
+        is_replaced = [not whole.doubt or whole.hides_parts or one.doubt or one.name == whole.name for one in inner]
+        replaced = [one for one, gives_way in zip(inner, is_replaced, strict=True) if gives_way]
+        series = [
+            one for one in series if one not in replaced or not _list_tables(one.parts) & _list_tables(whole.parts)
+        ]
+        wholes.append(whole)
+    return [_name_workbook(whole, parts) for whole in (*wholes, *series)]
+
+
+def _get_pattern(part: Part) -> tuple[str, ...]:
+    return part.file.pattern
+
+
+def _list_tables(parts: Iterable[Part]) -> set[str]:
+    return {part.file.table for part in parts}
+
+
+def _name_workbook(whole: Whole, parts: Sequence[Part]) -> Whole:
+    """A whole has the name of its workbook if that has no other table, but for a sheet of its sums."""
+    paths = {part.file.path for part in whole.parts}
+    others = [part for part in parts if part.file.path in paths and part not in whole.parts]
+    is_alone = all(part.columns.keys() == whole.parts[0].columns.keys() for part in others) and len(others) < 2
+    if len(paths) == 1 and whole.parts[0].file.sheet is not None and is_alone:
+        return replace(whole, name=whole.parts[0].file.folder)
+    return whole
 
 
 def _needs_name(whole: Whole, beside: set[str]) -> bool:
@@ -106,74 +116,147 @@ def _split_unlike(parts: Sequence[Part]) -> list[Sequence[Part]]:
     return [*_group(parts, lambda part: frozenset(part.columns))]
 
 
-def _unite_by_labels(parts: Sequence[Part], sketch: Sketch) -> Iterator[Whole]:
-    _, labels = split_labels([part.file for part in parts])
+def _doubt(whole: Whole, why: str, evidence: Evidence) -> Whole:
+    key = evidence.key if why == REPEATED else ()
+    return replace(whole, doubt=why, key=key, hides_parts=len(whole.parts) > _MOST_OFFERED)
+
+
+def _judge_series(connection: duckdb.DuckDBPyConnection, family: Sequence[Part]) -> Iterator[Whole]:
+    """For files whose names differ only in periods or counters. Each period may list the same things again, and
+    begin its ids again. A bare counter may also number the versions of one table.
+    """
+    _, labels = split_labels([part.file for part in family])
     is_dated = all(YEAR.search(label) or not label.isdigit() for label in labels)
-    for group in _split_unlike(parts) if is_dated else group_by_columns(parts):
+    for group in _split_unlike(family) if is_dated else group_by_columns(family):
         if len(group) == 1:
             continue
-        is_partitioned = any(part.file.partition for part in group)
-        is_listed = not is_dated and _has_only_texts(group[0]) and _number_own_rows(group, sketch)
-        if is_partitioned or not (is_listed or _repeat_rows(group, sketch)):
-            name, labels = split_labels([part.file for part in group])
-            yield Whole(name=name, parts=group, labels=labels if any(labels) else ())
+        name, labels = split_labels([part.file for part in group])
+        whole = Whole(name=name, parts=group, labels=labels if any(labels) else ())
+        evidence = Evidence(connection, group)
+        is_counted = all(re.fullmatch("[1-9]?[0-9]?", label) for label in labels)
+        if any(part.unite or part.file.partition for part in group):
+            yield whole
+        elif evidence.repeats_rows():
+            yield _doubt(whole, REPEATED, evidence)
+        elif (
+            evidence.repeats_days() or (is_counted and evidence.describe_same_things())
+        ) and not evidence.has_own_label():
+            yield _doubt(whole, SAME_THINGS, evidence)
+        else:
+            yield whole
 
 
-def _unite_by_words(group: Sequence[Part], everything: Sequence[Part], sketch: Sketch) -> Whole | None:
-    shared, name, labels = split_shared([part.file for part in group])
-    tables = {part.file.table for part in group}
-    others = [part for part in everything if part.file.table not in tables]
-    # What all files of the folder are called, such as shop_ or _rows, names no table.
-    shared = [word for word in shared if not others or not all(word in part.file.pattern for part in others)]
+def _judge_named(
+    connection: duckdb.DuckDBPyConnection, group: Sequence[Part], series: Sequence[Whole], everything: Sequence[Part]
+) -> Whole | None:
+    """For files with the same columns whose names differ in words. `series` are the wholes among them."""
     columns = list(group[0].types)
-    if len(columns) < 2 or all(map(NO_HEADER.fullmatch, columns)) or _name_things(labels, everything):
+    in_series = _list_tables(part for whole in series for part in whole.parts)
+    # A setting in a series that needs it is about that series.
+    is_told = any(part.unite for part in group) and not any(_needs_setting(connection, whole) for whole in series)
+    if not is_told and (len(columns) < 2 or all(map(NO_HEADER.fullmatch, columns))):
         return None
-    if not shared:
-        words = [word for pattern in {part.file.pattern for part in group} for word in set(pattern) - {"#"}]
-        if min(len(group), len(columns)) < _LEAST_UNNAMED or len(words) > len(set(words)):
-            return None
-        name = group[0].file.folder
-    is_list = _has_only_texts(group[0]) or bool(_LABELS.search(columns[1]))
-    if is_list and (len(columns) == 2 or _number_own_rows(group, sketch)):
+    parts, sums = _drop_derived(connection, group, in_series, keeps_copies=is_told)
+    if len(_group(parts, _get_pattern)) == 1:
         return None
-    if _repeat_rows(group, sketch):
+    shared, name, labels = _split_names(parts, everything)
+    whole = Whole(name=name, parts=parts, labels=labels, hides_parts=bool(shared) or len(parts) > _MOST_OFFERED)
+    if is_told:
+        return replace(whole, hides_parts=True)
+    evidence = Evidence(connection, parts)
+    is_all = len(group) == len(everything) or _is_workbook(group, everything)
+    if not shared and not is_all and (min(len(parts), len(columns)) < _LEAST_UNNAMED or evidence.is_list()):
         return None
-    return Whole(name=name, parts=group, labels=labels, hides_parts=bool(shared) or len(group) > _MOST_OFFERED)
+    why = _find_doubt(evidence, whole, everything, has_stem=bool(shared), has_sums=sums)
+    if not why:
+        return whole
+    # One file has the whole's name, as orders.csv does beside orders_cleaned.csv, so a question finds that file.
+    is_named = "" in labels and name.lower() in map(str.lower, _list_tables(parts))
+    is_unrelated = not shared and evidence.is_list() and why != REPEATED and parts[0].file.sheet is None
+    return None if is_named or is_unrelated else _doubt(whole, why, evidence)
+
+
+def _needs_setting(connection: duckdb.DuckDBPyConnection, series: Whole) -> bool:
+    if not any(part.unite for part in series.parts):
+        return False
+    return any(whole.doubt for whole in _judge_series(connection, [replace(part, unite=None) for part in series.parts]))
+
+
+def _is_workbook(group: Sequence[Part], everything: Sequence[Part]) -> bool:
+    """Whether these are all the sheets of one workbook."""
+    return [part for part in everything if part.file.path == group[0].file.path] == list(group)
+
+
+def _find_doubt(evidence: Evidence, whole: Whole, everything: Sequence[Part], *, has_stem: bool, has_sums: bool) -> str:
+    """Why files whose names differ in words may be no parts; '' if they are. `has_sums`: a file sums them up."""
+    if has_sums:
+        return ""
+    if evidence.repeats_rows():
+        return REPEATED
+    if evidence.has_own_label():
+        return ""
+    if evidence.describe_same_things():
+        return SAME_THINGS
+    if (
+        "" in whole.labels
+        or _name_things(whole.labels, everything)
+        or evidence.differ_in_grain()
+        or evidence.find_sums()
+    ):
+        return NO_SIGN
+    is_plausible = (has_stem or len(whole.parts) >= _LEAST_UNNAMED) and not evidence.is_list()
+    has_series = len(_group(whole.parts, _get_pattern)) < len(whole.parts)
+    return "" if evidence.follow_each_other() or (is_plausible and (has_stem or not has_series)) else NO_SIGN
+
+
+def _drop_derived(
+    connection: duckdb.DuckDBPyConnection, group: Sequence[Part], in_series: set[str], *, keeps_copies: bool
+) -> tuple[list[Part], bool]:
+    """The files without those that copy or sum up the others, and whether one is a sum that says so by its name."""
+    parts = list(group)
+    labels = dict(zip((part.file.table for part in parts), split_shared([part.file for part in parts])[2], strict=True))
+    for part in Evidence(connection, parts).find_sums():
+        rest = [other for other in parts if other is not part]
+        label = labels[part.file.table]
+        # Among regions, one may equal the sum of the others by chance. A revenue is the sum of other measures.
+        is_called_total = not label or TOTAL.search(label) is not None
+        if part.file.table not in in_series and (is_called_total or len(_group(rest, _get_pattern)) == 1):
+            return rest, is_called_total
+    for _ in range(0 if keeps_copies else _MOST_COPIES):
+        copy = Evidence(connection, parts).find_copy(spared=in_series)
+        if copy is None:
+            break
+        parts.remove(copy)
+    return parts, False
+
+
+def _split_names(parts: Sequence[Part], everything: Sequence[Part]) -> tuple[list[str], str, list[str]]:
+    """`split_shared`, without the words that name no table: those of all files, such as shop_, or of a workbook."""
+    shared, name, labels = split_shared([part.file for part in parts])
+    others = [part for part in everything if part.columns.keys() != parts[0].columns.keys()]
+    shared = [word for word in shared if not others or not all(word in part.file.pattern for part in others)]
+    if len({part.file.path for part in parts}) == 1:
+        shared = [word for word in shared if all(word in (part.file.sheet or "").lower() for part in parts)]
+    return shared, name if shared else parts[0].file.folder, labels
 
 
 def _name_things(labels: Sequence[str], everything: Sequence[Part]) -> bool:
-    """Whether labels name kinds of things, as orders and refunds do, or one that a column refers to."""
+    """Whether labels may name kinds of things, as orders and refunds do, or one that a column refers to."""
     words = [re.sub(r"[\W\d_]+$", "", label) for label in labels]
     plurals = {word.lower() for word in words if name_stem(word) != re.sub(r"[\W_]", "", word.lower())}
     ids = {name_stem(word) + ending for word in words if word for ending in ("id", "key", "code")}
     is_referred = any(name_stem(column) in ids for part in everything for column in part.types)
-    return is_referred or (len(plurals) > 1 and 2 * len(plurals) > len(set(words)))
+    return is_referred or (len(plurals) > 1 and len(plurals) == len(set(words)))
+
+
+def find_main_sheets(parts: Sequence[Part]) -> Iterator[Part]:
+    """The sheets beside which their workbook has only remarks or small lists, in two columns of other names."""
+    for sheets in _group((part for part in parts if part.file.sheet is not None), lambda part: part.file.path):
+        main, *others = sorted(sheets, key=lambda part: (-len(part.types), _has_only_texts(part)))
+        is_larger = len(main.types) > 2 or all(map(_has_only_texts, others))
+        if is_larger and all(len(one.types) <= 2 and one.columns.keys().isdisjoint(main.columns) for one in others):
+            yield main
 
 
 def _has_only_texts(part: Part) -> bool:
-    return all(kind in ("VARCHAR", "BOOLEAN") for kind in list(part.types.values())[1:])
-
-
-def _number_own_rows(parts: Sequence[Part], sketch: Sketch) -> bool:
-    """Whether the first column is a key of each file, and has the same values in two of them."""
-    first = next(iter(parts[0].columns))
-    ids = [sketch(part, [part.columns[first]]) for part in parts]
-    is_key = all(len(set(own)) == len(own) for own in ids)
-    return is_key and any(_overlap(*pair) >= _REPEATED_IDS for pair in combinations(ids, 2))
-
-
-def _repeat_rows(parts: Sequence[Part], sketch: Sketch) -> bool:
-    """Whether a file is a copy, an extract or a later state of another one. Rows that repeat within a file show
-    nothing.
-    """
-    shared = sorted(set.intersection(*(set(part.columns) for part in parts)))
-    rows = [sketch(part, [part.columns[name] for name in shared]) for part in parts]
-    telling = [own for own in rows if len(set(own)) >= max(_LEAST_COPIED, _REPEATED_ROWS * len(own))]
-    return any(_overlap(*pair) >= _REPEATED_ROWS for pair in combinations(telling, 2))
-
-
-def _overlap(one: Sequence[int], other: Sequence[int]) -> float:
-    """The share of the smaller table's hashes that the other has too, in the range that both sketches cover."""
-    end = min((own[-1] for own in (one, other) if len(own) == SKETCHED), default=2**64)
-    first, second = ({value for value in own if value <= end} for own in (one, other))
-    return len(first & second) / max(1, min(len(first), len(second)))
+    return set(part.types.values()) == {"VARCHAR"}

@@ -36,7 +36,7 @@ from rewards.tables.settings import TableSettings
 
 READ_MIB = 512
 """Memory of a connection that reads a schema, and of one that loads a table, MiB."""
-READER_VERSION = 9
+READER_VERSION = 10
 """Raise it when rewards/tables reads a file in another way, so that tables are loaded again."""
 TOLD_CHOICES = 10
 KEY_MARK = "/0.9.0"
@@ -98,7 +98,7 @@ def content_key(database: str | Path) -> str:
     """A name for the content of a database and its log. For a CSV or Parquet file it includes the file's name, because
     that is the table's name. Raises DatabaseUnreadable.
     """
-    if is_table_set(database):
+    if is_table_set(database) and not (is_single_table(database) and os.path.isfile(database)):
         return f"tables-{_set_key(_locate_tables(database))}{KEY_MARK}"
     path, (stamp, log) = _locate_file(database)
     if is_single_table(path):
@@ -153,6 +153,7 @@ def _load_set(path: str, assumed: Assumption) -> str:
         raise DatabaseUnreadable(_refused[known])
     paths = [inner for inner, _, _ in tables]
     folder = Path(tables[0][1].removesuffix(paths[0]))
+    is_unpacked = Path(path) not in (folder, folder / paths[0])
     name = _SET_ENDING.sub("", os.path.basename(path))  # a table of several files may be named after it
     try:
         load = partial(_load_all, folder, paths, name, assumed)
@@ -160,8 +161,8 @@ def _load_set(path: str, assumed: Assumption) -> str:
         _tell_unread(path)
     except FileUnreadable as error:
         # Messages name the user's archive, not the folder into which it was unpacked.
-        around = "" if folder == Path(path) else find_common_folder(paths)
-        _refused[known] = str(error).replace(f"{folder}/{around}", f"{path}/").replace(str(folder), path)
+        packed = str(error).replace(f"{folder}/{find_common_folder(paths)}", f"{path}/").replace(str(folder), path)
+        _refused[known] = packed if is_unpacked else str(error)
         raise DatabaseUnreadable(_refused[known]) from error
     except (OSError, duckdb.Error) as error:
         raise DatabaseUnreadable(f"{path} cannot be loaded: {_first_line(error)}") from error

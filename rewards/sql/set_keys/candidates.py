@@ -16,6 +16,8 @@ class Candidate:
     def table_fit(self) -> Fit:
         """How well the child names the parent's table: owner_id does for owners.id, and team_name for teams.name."""
         subject, parent = self.child.name.subject, self.parent
+        if not parent.table_subject:  # its name is a number, such as a year, which no column names
+            return Fit.NONE
         if parent.name.subject and ends_with(subject, (*parent.table_subject, *parent.name.subject)):
             return self._limit(Fit.WHOLE)
         if parent.identifies or parent.kind == "text":

@@ -19,8 +19,12 @@ class Formatted(NamedTuple):
     code: str
 
 
-def write_workbook(file: Path, sheets: Mapping[str, Sequence[Sequence[object]]], *, corner: str = "") -> Path:
-    """At most 26 columns. `corner`: the XML of further rows."""
+def write_workbook(
+    file: Path, sheets: Mapping[str, Sequence[Sequence[object]]], *, corner: str = "", merged: Sequence[str] = ()
+) -> Path:
+    """At most 26 columns. `corner`: the XML of further rows. `merged`: ranges such as A2:A4, in each sheet."""
+    ranges = "".join(f'<mergeCell ref="{cells}"/>' for cells in merged)
+    end = f"<mergeCells>{ranges}</mergeCells></worksheet>" if merged else "</worksheet>"
     numbered = list(enumerate(sheets, 1))
     listed = "".join(f'<sheet name="{name}" sheetId="{at}" r:id="r{at}"/>' for at, name in numbered)
     links = (f'<Relationship Id="r{at}" Type="{OFFICE}/worksheet" Target="worksheets/{at}.xml"/>' for at, _ in numbered)
@@ -36,7 +40,7 @@ def write_workbook(file: Path, sheets: Mapping[str, Sequence[Sequence[object]]],
         book.writestr("xl/styles.xml", f"<styleSheet {MAIN}>{formats}</styleSheet>")
         for at, name in numbered:
             rows = "".join(_row(line, row, codes) for line, row in enumerate(sheets[name], 1)) + corner
-            book.writestr(f"xl/worksheets/{at}.xml", f"<worksheet {MAIN}><sheetData>{rows}</sheetData></worksheet>")
+            book.writestr(f"xl/worksheets/{at}.xml", f"<worksheet {MAIN}><sheetData>{rows}</sheetData>{end}")
     return file
 
 

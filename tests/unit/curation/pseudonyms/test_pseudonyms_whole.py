@@ -114,6 +114,13 @@ def test_a_table_keeps_the_meaning_of_its_cells(tmp_path, whole_folder):
     assert "bo@" not in copy.read_text()
 
 
+def test_the_copy_of_a_table_has_no_row_of_totals(tmp_path):
+    (tmp_path / "fee.csv").write_text("name,fee\nAnn Lee,1\nBo Ray,2\nTotal,3\n")
+    questions = write(tmp_path / "q.jsonl", {"question": "Fees?", "answer": 3, "database": "fee.csv"})
+    copy = (run(questions) / "fee.csv").read_text()
+    assert [line.partition(",")[2] for line in copy.splitlines()] == ["fee", "1", "2"]
+
+
 def test_a_view_of_another_file_is_not_copied(tmp_path, capsys):
     (original := tmp_path / "people.csv").write_text("mail\nbo@example.org\n")
     database = make(tmp_path / "a.duckdb", f"CREATE TABLE t (n INT); CREATE VIEW v AS FROM read_csv('{original}')")

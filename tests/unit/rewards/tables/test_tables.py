@@ -190,7 +190,7 @@ def test_all_rows_decide_on_a_type(tmp_path: Path, usual: str, late: str, first:
         ("k,v\na,5\nk,v\nb,6\n", "", [5, 6], "repeats its header"),
         ("k,v\n1, Bonn \n", "", ["Bonn"], "spaces around them"),
         ('k, v\n1, "Bonn, DE"\n', "", ["Bonn, DE"], "v VARCHAR"),
-        ("k,v\na,5\nb,6\nTOTAL,11\n", "", [5, 6, 11], "write `footer: 1`"),
+        ("k,v\na,5\nb,6\nTOTAL,11\n", "", [5, 6], "write `footer: 0`"),
         ("k,v\na,5\nTOTAL,5\n\nPrinted today\n", "footer: 2", [5], "has 1 row"),
         ("k,v,\na,5,\nb,6,\n", "", [5, 6], "2 columns"),
         ("k,v\na,5,\nb,6,\n", "", [5, 6], "2 columns"),
@@ -247,12 +247,11 @@ def test_files_beyond_the_limits_are_refused_before_they_are_read(tmp_path: Path
             read(tmp_path / name)
 
 
-def test_a_workbook_says_which_sheet_was_read_and_its_numbers_need_no_setting(tmp_path: Path) -> None:
+def test_a_setting_chooses_a_sheet_and_its_numbers_need_no_setting(tmp_path: Path) -> None:
     sheets = {"May": [["k", "v"], [1.5, 2.125], ["a", 8]], "June": [["k", "v"], ["b", 9]]}
-    table = read(file := write_workbook(tmp_path / "t.xlsx", sheets))
-    assert table.rows == [("1.5", 2.125), ("a", 8.0)]
-    assert "2 sheets, of which 'May' was read and not 'June'" in table.said
-    assert "write `sheet: June` in t.xlsx.yaml" in table.said
+    file = write_workbook(tmp_path / "t.xlsx", sheets)
+    (tmp_path / "t.xlsx.yaml").write_text("sheet: May")
+    assert read(file).rows == [("1.5", 2.125), ("a", 8.0)]
     key = content_key(file)
     (tmp_path / "t.xlsx.yaml").write_text("sheet: June")
     assert read(file).rows == [("b", 9)]
