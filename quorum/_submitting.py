@@ -6,7 +6,7 @@ from pathlib import Path
 
 from conf.errors import ConfigError
 from conf.events import Lines, listening
-from conf.load import load
+from conf.load import load, name_experiment
 from conf.paths import change_paths
 from conf.schema.root import TrainConfig
 from conf.settings_file import settings
@@ -37,6 +37,7 @@ def submit_config(config: TrainConfig, origin: Sequence[str], *, afresh: bool) -
     """Submits the command line `origin`, and what differs from it. A plan leaves alone the settings that are written,
     so all of them are written only if there is no such line.
     """
+    origin = name_experiment(TrainConfig, origin)  # or a changed setting of `algo` would choose another one
     loaded = set(_write_settings(load(TrainConfig, "train", origin))) if origin else set()
     changed = [setting for setting in _write_settings(config) if setting not in loaded]
     return submit_words([*origin, *changed], afresh=afresh)

@@ -21,6 +21,7 @@ rollout:
 learner:
   learning_rate: 1.0e-6
   schedule: linear
+  zero_stage: ${by_device:0,2}
   gradient_checkpointing: ${by_device:false,true}
   micro_batch_tokens: ${one_sequence_or:${by_device:4608,8192}}
 pipeline: {steps: 100, prompts_per_step: 16}

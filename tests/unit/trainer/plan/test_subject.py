@@ -62,3 +62,10 @@ def test_the_plan_begins_with_them(monkeypatch, capsys):
         "trains 3,085.9 M of 3,085.9 M parameters (all weights)",
         "signals: GRPO (loss grpo) with the reward execution",
     ]
+
+
+def test_plain_grpo_of_7b_has_a_plan_for_eight_gpus(monkeypatch):
+    settings = ["model.path=Qwen/Qwen2.5-Coder-7B-Instruct", "algo=grpo", "data=jsonl", "prompt.max_tokens=8192"]
+    settings += ["cluster=split", "rollout.workers=4", "learner.ranks=4", "plan.gpu_memory_gib=80"]
+    monkeypatch.setattr(sys, "argv", ["plan", *settings])
+    assert trainer.plan.__main__.main() == 0
