@@ -326,8 +326,9 @@ class PlanConfig(Section):
     """Assumptions of `quorum plan`, and of the check before a run starts."""
 
     refuse: bool = True
-    """Do not start a run for which there is too little memory or too few devices. false: start it with a warning, if
-    you know better than the estimate. A GPU then makes no trial of the largest pass either."""
+    """Do not start a run for which there is too little memory or too few devices, nor a new one whose learning rate
+    can move fewer than 5 % of the weights. false: start it with a warning, if you know better than the estimate. A GPU
+    then makes no trial of the largest pass either."""
     choose: Annotated[tuple[Choosable, ...], ON_GPU] = get_args(Choosable)
     """The settings that the plan may change to find the fastest layout that fits the GPUs. They do not change what is
     learned. One that you write yourself stays as it is ([]: all stay)."""

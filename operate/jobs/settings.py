@@ -8,7 +8,7 @@ from typing import Self
 
 from conf.errors import ConfigError
 from conf.load import load, name_experiment, quoted
-from conf.own_data import OWN_DATA_LARGE, choose_experiment, typed_values
+from conf.own_data import IMPLIED, OWN_DATA_LARGE, choose_experiment, typed_values
 from conf.passwords import NO_PASSWORD
 from conf.paths import absolute, relative_paths, runs_bucket
 from conf.schema.agent import AgentBenchmark
@@ -117,7 +117,9 @@ def prepare(kind: Kind, overrides: Sequence[str], base: Path | None, address: st
     """
     arguments = (*overrides, ON_CLUSTER)
     typed = load(kind.schema, kind.primary, arguments)
+    service = find_service(address)
     if isinstance(typed, TrainConfig):
+        _check_resumed_name(typed, arguments, base, service)
         arguments = _keep_recipe(typed, arguments)
         if kind.module == "trainer" and typed.resume == "never":  # only the cluster knows whether a run has begun
             check_before_download(absolute(typed, base or Path.cwd()))
@@ -125,7 +127,6 @@ def prepare(kind: Kind, overrides: Sequence[str], base: Path | None, address: st
     functions, must_send = find_functions(specs, base)
     job = _Draft(kind=kind, arguments=arguments, config=typed, functions=functions if must_send else ())
     job = job.add([*_write_loaded_values(typed, arguments), *([write_setting(functions)] if functions else [])])
-    service = find_service(address)
     job = _place_without_service(job, base) if service is None else _place_with_service(job, base, service)
     config = job.config
     return JobSettings(
@@ -162,6 +163,23 @@ class _Draft:
     def move(self, paths: Paths) -> Self:
         """The job's working directory is its package, so what was relative is said again."""
         return self.add([f"++{name}={_written(path)}" for name, path in paths.items()])
+
+
+def _check_resumed_name(
+    config: TrainConfig, arguments: Sequence[str], base: Path | None, service: ServiceClient | None
+) -> None:
+    """Raises ConfigError if resume=auto would begin a new run, although the same settings may have begun one under the
+    name of another experiment.
+    """
+    if config.resume != "auto" or "run.name" in typed_values(arguments) or choose_experiment(arguments) is None:
+        return
+    runs = (base or Path.cwd()) / config.run.dir
+    begun = [name for name in IMPLIED if (service.jobs(name) if service else (runs / name).is_dir())]
+    if begun and config.run.name not in begun:
+        raise ConfigError(
+            f"resume=auto finds no run {config.run.name}, but a run {begun[0]}: write run.name={begun[0]} to continue "
+            f"that, or run.name={config.run.name} to begin a new one"
+        )
 
 
 def _keep_recipe(config: TrainConfig, arguments: tuple[str, ...]) -> tuple[str, ...]:

@@ -14,6 +14,7 @@ import trainer.run
 import trainer.sft.task
 import trainer.start.recovery
 from conf.load import load
+from conf.own_data import OWN_DATA, typed_values, write_experiment
 from conf.schema.root import TrainConfig
 from rewards.client import RewardClient
 from rewards.sql.executor import ExecutorPool
@@ -104,7 +105,9 @@ def train(tmp_path, monkeypatch):
             Path(name).write_text("".join(json.dumps(line | {"database": "dogs.sqlite"}) + "\n" for line in lines))
         own = ["data=jsonl", "data.train=train", "data.heldout=heldout", "model=pretrained", f"model.path={model}"]
         short = ["pipeline.prompts_per_step=2", "evaluation.every=1", "evaluation.patience=3"]
-        trainer.run.run(load(TrainConfig, "train", [*own, *short, *settings]))
+        given = [*own, *short, *settings]
+        recipe = [] if "experiment" in typed_values(given) else write_experiment(OWN_DATA, given)
+        trainer.run.run(load(TrainConfig, "train", [*recipe, *given]))
         return policy
 
     return trains

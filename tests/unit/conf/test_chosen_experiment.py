@@ -174,3 +174,12 @@ def test_a_begun_run_resumes_with_its_own_recipe(tmp_path, name, more):
 
     other = CommandLine(typed=(*OWN, "model=smollm2_360m", "algo=grpo", "resume=auto"))
     assert_plain(TrainingCommand("trainer").configure(other, tmp_path))
+
+
+def test_a_resumed_job_never_begins_again_under_another_name_unasked(tmp_path):
+    settings = [*OWN, "algo=grpo", "resume=auto"]
+    assert prepare(KINDS["train",], settings, tmp_path).name == "grpo"
+    (tmp_path / "runs" / "own_data").mkdir(parents=True)
+    with pytest.raises(ConfigError, match="write run.name=own_data to continue"):
+        prepare(KINDS["train",], settings, tmp_path)
+    assert prepare(KINDS["train",], [*settings, "run.name=own_data"], tmp_path).name == "own_data"

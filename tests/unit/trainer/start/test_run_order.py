@@ -269,7 +269,7 @@ def test_prompts_that_do_not_fit_a_pretrained_policy_are_said_before_its_sft_sta
     few = ("prompt.max_tokens=5", "plan.refuse=false", "evaluation=none", "evaluation.every=0")
     with pytest.raises(QuorumError, match=r"no training task remains of 1; first: prompt too long"):
         start({"good": GOLD}, *given, *few, heldout=False)
-    assert "SFT" not in capsys.readouterr().out
+    assert capsys.readouterr().out.count("SFT") == 1  # only among the signals, with which the log begins
 
 
 @pytest.mark.parametrize(
