@@ -66,7 +66,7 @@ class WandbSink:
         values: Json = dict(row)
         if self._texts and row.get(_ACCURACY) is not None:
             evaluated = read_answers(self._folder, values["step"])
-            values[ANSWERS] = _build_table(list_answers(evaluated)) if evaluated else None
+            values[ANSWERS] = self._build_table(list_answers(evaluated)) if evaluated else None
         self._log(values)
 
     def write_samples(self, groups: Sequence[ScoredGroup], *, step: int, version: int) -> None:
@@ -74,7 +74,7 @@ class WandbSink:
         if not self._texts:
             return
         rows = [sample_row(group, step=step, version=version) for group in groups]
-        self._log({"step": step, COMPLETIONS: _build_table(list_completions(rows))})
+        self._log({"step": step, COMPLETIONS: self._build_table(list_completions(rows))})
 
     def write_sft_stage(self) -> None:
         """Logs the rows that sft_metrics.jsonl has gained since the last call. Raises RecordsDamaged."""
@@ -83,9 +83,18 @@ class WandbSink:
             if self._texts and row.get(_ACCURACY) is not None:
                 by_step = {one.step: one for one in read_evaluations(self._folder / SFT_HELDOUT)}
                 evaluated = by_step.get(row["step"])
-                row[ANSWERS] = _build_table(list_answers(evaluated)) if evaluated else None
+                row[ANSWERS] = self._build_table(list_answers(evaluated)) if evaluated else None
             self._log(row, prefix=SFT_STAGE)
         self._sft_rows = len(rows)
+
+    def _build_table(self, records: Iterable[Json]) -> "wandb.Table | None":
+        """None without a record."""
+        import wandb
+
+        if found := list(records):
+            with self._surviving():
+                return wandb.Table(columns=list(found[0]), data=[list(record.values()) for record in found])
+        return None
 
     def _log(self, row: Json, prefix: str = "") -> None:
         values = {prefix + key: value for key, value in row.items() if value is not None}
@@ -120,16 +129,6 @@ class WandbSink:
     ) -> None:
         with self._surviving(), self._opened:
             self._run.finish(exit_code=0 if kind is None else 1)
-
-
-def _build_table(records: Iterable[Json]) -> "wandb.Table | None":
-    """None without a record."""
-    import wandb
-
-    found = list(records)
-    if not found:
-        return None
-    return wandb.Table(columns=list(found[0]), data=[list(record.values()) for record in found])
 
 
 def choose_mode(config: WandbConfig, environment: Mapping[str, str]) -> Literal["disabled", "offline", "online"]:
