@@ -14,6 +14,8 @@ import threading
 import time
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import ExitStack, suppress
+from dataclasses import replace
+from datetime import datetime
 from importlib import import_module
 from multiprocessing.connection import Connection
 from pathlib import Path
@@ -29,6 +31,7 @@ from conf.own_files import CommandLine, read_command_line
 from conf.own_values import NAME
 from conf.passwords import without_passwords
 from conf.paths import absolute
+from conf.schema.reward import write_moment
 from conf.schema.root import TrainConfig
 from conf.settings_file import settings
 from conf.terminal import say
@@ -162,14 +165,15 @@ class Scoring:
     def __init__(self, opened: ExitStack) -> None:
         self._opened = opened
 
-    def open(self, given: Given, databases: str | None, denotation: str | None) -> None:
+    def open(self, given: Given, databases: str | None, denotation: str | None, opened: datetime) -> None:
         from rewards.examples import ExampleScorer, rules_of_run, rules_of_settings
 
         if isinstance(given, TrainConfig):
             rules = rules_of_run(_checked(given), databases, denotation)
         else:
             rules = rules_of_settings(command_line(given, "score").settings, databases, denotation)
-        self._scorer = ExampleScorer(rules, self._opened)
+        reward = rules.reward.freeze_clock(write_moment(opened))
+        self._scorer = ExampleScorer(replace(rules, reward=reward), self._opened)
 
     def score(self, examples: Sequence[Mapping[str, Any]], folder: Path) -> tuple[list[Score], str | None]:
         """The scores, and a warning for the program to raise."""

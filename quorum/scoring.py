@@ -3,6 +3,7 @@
 import os
 import warnings
 from collections.abc import Iterable, Mapping, Sequence
+from datetime import UTC, datetime
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Self, TypeAlias
 
@@ -22,7 +23,7 @@ Messages: TypeAlias = Sequence[Mapping[str, Any]]
 class Scorer:
     """What `open_scorer` returns. Threads may share it. A copy, also in another process, starts its own executors."""
 
-    def __init__(self, opening: tuple[Given, str | None, str | None], folder: Path) -> None:
+    def __init__(self, opening: tuple[Given, str | None, str | None, datetime], folder: Path) -> None:
         self._opening, self._folder = opening, folder
         self._holder = Holder(folder, ("open_scorer", *opening), when_closed="this scorer is closed: open another one")
 
@@ -94,7 +95,8 @@ def open_scorer(
     True
     """
     given = gather_settings(settings, keywords)
-    opening = given, plain_value(databases, "databases"), plain_value(denotation, "denotation")
+    # The moment is taken here, so that copies of the scorer and a process that replaces a lost one see the same.
+    opening = given, plain_value(databases, "databases"), plain_value(denotation, "denotation"), datetime.now(UTC)
     scorer = Scorer(opening, working_directory())
     scorer.score_batch([])  # wrong settings are refused here, and not at the first query
     return scorer

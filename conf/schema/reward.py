@@ -48,9 +48,9 @@ def _moment(text: str) -> str:
     return text
 
 
-def read_real_clock() -> str:
-    """Returns this moment as a value of the setting `clock`."""
-    return datetime.now(UTC).replace(tzinfo=None).isoformat(" ", "milliseconds")
+def write_moment(moment: datetime) -> str:
+    """Returns a real moment as a value of the setting `clock`."""
+    return moment.astimezone(UTC).replace(tzinfo=None).isoformat(" ", "milliseconds")
 
 
 def is_real_clock(clock: object) -> bool:
@@ -65,7 +65,7 @@ def is_real_clock(clock: object) -> bool:
 @cache
 def _read_clock_once() -> str:
     """The time of the first call in this process, so that all queries of the process see the same present."""
-    return read_real_clock()
+    return write_moment(datetime.now(UTC))
 
 
 class SqliteBudget(Section):
@@ -433,7 +433,7 @@ class RewardConfig(Section):
         """
         if self.execution.budget.clock != PRESENT:
             return self
-        budget = self.execution.budget.model_copy(update={"clock": moment or read_real_clock()})
+        budget = self.execution.budget.model_copy(update={"clock": moment or write_moment(datetime.now(UTC))})
         return self.model_copy(update={"execution": self.execution.model_copy(update={"budget": budget})})
 
     @property

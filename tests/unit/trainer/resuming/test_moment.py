@@ -81,6 +81,7 @@ def test_a_scorer_sees_the_real_day_and_its_copy_the_same_moment(tmp_path):
         assert not scorer.score(ALL, gold=RECENT, database=database).correct
         first, second = (one.score(shows_moment, gold=ALL, database=database).error for one in (scorer, copy))
     assert str(today.year) in first
+    assert first == second
 
 
 def test_a_clock_that_names_a_time_is_not_frozen_again():
