@@ -36,6 +36,7 @@ from conf.schema.base import Section
 from conf.server_address import refuse_server_address
 from conf.stray_words import YAML_SUFFIXES, advise_on_group, refuse_stray_words
 from conf.terminal import visible
+from conf.validation_split import with_chosen_split
 
 WRITE = "write settings as name=value, and values with special characters in quotes: 'name=\"VALUE\"'"
 
@@ -76,6 +77,8 @@ def _load(
     schema: type[Config], primary: str, overrides: Sequence[str], of_files: Collection[str] = ()
 ) -> tuple[Config, list[str]]:
     """The configuration, and the warnings about its values. Raises ConfigError."""
+    if primary == "train":
+        overrides = with_chosen_split(overrides)
     # A text setting takes what was typed, commas included, before anything is taken for several values.
     texts = [_as_text(override, schema) for override in overrides]
     for text in texts:

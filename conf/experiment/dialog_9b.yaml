@@ -8,7 +8,7 @@ defaults:
   - override /learner: finer
   - override /cluster: split
 run: {name: dialog_9b}
-data: {acts: true}
+data: {acts: true, heldout_databases: 10}
 prompt: {template: dialog, thinking: false, max_tokens: 3072}
 reward:
   execution: {instances: all}

@@ -11,6 +11,8 @@ defaults:
   - override /learner: finer
   - override /cluster: single_gpu
 run: {name: finer_3b_bird}
+# The checkpoint is chosen on these, so that the benchmark's questions stay unseen. null: on its dev set, as published.
+data: {heldout_databases: 7}
 # The published start was tuned on <think>. An instruct model takes that form from an example, and must not be paid for
 # the tags alone.
 prompt: {example: true}

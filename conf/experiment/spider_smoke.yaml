@@ -6,7 +6,7 @@ defaults:
   - override /prompt: bare
   - override /sft: smoke
 run: {name: spider_smoke}
-data: {train_file: dev.json, heldout_size: 32}
+data: {train_file: dev.json, heldout_databases: 2, heldout_size: 32}
 prompt: {max_tokens: 1500}
 reward:
   format: {thinking: false}

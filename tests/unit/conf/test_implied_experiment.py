@@ -68,7 +68,7 @@ def test_finer_reads_both_training_files_of_spider(tmp_path: Path, capsys: pytes
     write_dogs(folder / "dogs.sqlite", [("Bo", 3)])
     for name in ("train_spider", "train_others", "dev"):
         (tmp_path / f"{name}.json").write_text(json.dumps([{"db_id": "dogs", "question": name, "query": "SELECT 1"}]))
-    recipe = "experiment=finer_3b_spider", f"data.root={tmp_path}"
+    recipe = "experiment=finer_3b_spider", f"data.root={tmp_path}", "data.heldout_databases=null"
     both = [(task.id, task.question) for task in load_tasks(loaded(*recipe).data).train]
     assert both == [("spider-train-0", "train_spider"), ("spider-train-1", "train_others")]
     (tmp_path / "train_others.json").unlink()

@@ -94,3 +94,21 @@ def test_so_does_a_model_without_room(tmp_path, caplog, context, cache_gib, limi
     assert config.prompt.max_tokens == limit
     assert inputs.identity.facts["prompt.max_tokens"].value == str(limit)
     assert ("prompt.max_tokens=1500" in caplog.text) == (limit == 1500)
+
+
+@pytest.mark.parametrize(
+    ("settings", "databases"),
+    [
+        ("experiment=finer_3b_spider data.root=x", 10),
+        ("experiment=finer_3b_bird data.root=x", 7),
+        ("experiment=finer_0_5b_bird data.root=x", 7),
+        ("experiment=dialog_9b data.root=x", 10),
+        ("experiment=spider_smoke data.root=x", 2),
+        ("experiment=finer_3b_spider data=bird data.root=x", 10),
+        ("experiment=finer_3b_spider data.root=x data.heldout_databases=null", None),
+        ("experiment=finer_3b_spider data.root=x data.heldout_file=mine.json", None),
+        ("experiment=finer_3b_spider data=jsonl data.train=t data.heldout=v", None),
+    ],
+)
+def test_a_preset_chooses_on_training_databases_unless_the_user_names_other_questions(settings, databases):
+    assert load(TrainConfig, "train", settings.split()).data.heldout_databases == databases

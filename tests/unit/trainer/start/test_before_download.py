@@ -42,7 +42,14 @@ def test_missing_data_or_gpu_is_reported_first(
     if has != "nothing":
         write_spider(tmp_path, databases=has == "all")
     with pytest.raises(QuorumError, match=said):
-        inputs.load_inputs(load(TrainConfig, "train", ["experiment=finer_3b_spider", f"data.root={tmp_path}"]), None)
+        inputs.load_inputs(
+            load(
+                TrainConfig,
+                "train",
+                ["experiment=finer_3b_spider", f"data.root={tmp_path}", "data.heldout_databases=null"],
+            ),
+            None,
+        )
 
 
 def test_so_is_a_disk_that_cannot_hold_the_checkpoints(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -50,7 +57,11 @@ def test_so_is_a_disk_that_cannot_hold_the_checkpoints(tmp_path: Path, monkeypat
     monkeypatch.setattr(shutil, "disk_usage", lambda _: usage)
     monkeypatch.setattr("trainer.resuming.model_commit.model_folder", lambda _: pytest.fail("the model was fetched"))
     write_spider(tmp_path)
-    config = load(TrainConfig, "train", ["experiment=finer_3b_spider", f"data.root={tmp_path}", "cluster=local"])
+    config = load(
+        TrainConfig,
+        "train",
+        ["experiment=finer_3b_spider", f"data.root={tmp_path}", "data.heldout_databases=null", "cluster=local"],
+    )
     with pytest.raises(QuorumError, match="has 91.0 GiB free for 4 at a time"):
         inputs.load_inputs(config, None)
 
@@ -67,11 +78,22 @@ def test_a_resumed_run_asks_for_the_commit_with_which_it_began(tmp_path: Path, m
     monkeypatch.setattr("trainer.resuming.model_commit.model_folder", download)
     monkeypatch.setattr("trainer.resuming.model_commit.base_folder", download)
     write_spider(tmp_path)
-    settings = ["experiment=finer_3b_spider", "model=sql_writer_3b", "cluster=local", "reward.memory.enabled=false"]
+    settings = [
+        "experiment=finer_3b_spider",
+        "model=sql_writer_3b",
+        "data.heldout_databases=null",
+        "cluster=local",
+        "reward.memory.enabled=false",
+    ]
     config = load(TrainConfig, "train", [*settings, f"data.root={tmp_path}"])
     first = inputs.load_inputs(config, None)
     newest[0] = NEWEST
-    before = Saved(where=tmp_path, facts=inputs.with_sft(inputs.located(config, first), first, None).facts, whole=True)
+    before = Saved(
+        where=tmp_path,
+        facts=inputs.with_sft(inputs.located(config, first), first, None).facts,
+        whole=True,
+        outdated=False,
+    )
     assert inputs.load_inputs(config, before).policy == tmp_path / "snapshots" / BEGUN
     assert inputs.load_inputs(config, replace(before, facts={})).policy == tmp_path / "snapshots" / NEWEST
 
