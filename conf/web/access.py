@@ -5,12 +5,14 @@ Guarantees:
 * A server without a token answers only requests that name this machine. So a foreign web page whose name was pointed
   at this machine (DNS rebinding) cannot read anything through the visitor's browser.
 * Without a token, a request sent by a page of another site is refused, whatever its method.
+* On the loopback address, a server without a token answers only the user who started it, and root.
 * If a token is set, every path except the open ones needs it, and the server may have any name, such as a proxy's.
 
-It does not encrypt, and it does not distinguish the users of one machine.
+It does not encrypt.
 """
 
 import hmac
+import os
 import re
 import socket
 from collections.abc import Mapping, Sequence
@@ -18,11 +20,14 @@ from dataclasses import dataclass
 from ipaddress import IPv4Address, IPv6Address, ip_address
 
 from conf.errors import ConfigError
+from conf.web.peer import Endpoint, find_peer_user
 
 _AUTHORITY = re.compile(r"(?P<name>\[[0-9A-Fa-f:.]+\]|[^\s\[\]:@/?#]+)(?::(?P<port>[0-9]{1,5}))?")
 _ORIGIN = re.compile(r"(?P<scheme>https?)://(?P<authority>.+)", re.IGNORECASE)
 _DEFAULT_PORTS = {"http": 80, "https": 443}
 _TOKEN = re.compile(r"[!-~]+")
+_HEALTH_PATHS = ("/health", "/healthz")
+_ROOT = 0
 _PROXY = " (a proxy needs a server with a key)"
 
 
@@ -113,6 +118,20 @@ class Access:
         if self.tokens and not free and not self.knows(authorizations):
             return Refusal(status=401, reason="a bearer token is needed")
         return None
+
+    def refuse_other_user(
+        self, *, path: str, client: Endpoint | None, server: Endpoint | None, is_forwarded: bool
+    ) -> Refusal | None:
+        """Why this client is refused; None when it is allowed. `is_forwarded`: the request has X-Forwarded-For."""
+        if self.tokens or not is_loopback(self.host) or path in _HEALTH_PATHS:
+            return None
+        if is_forwarded:  # uvicorn has replaced the client by what that header claims
+            return Refusal(status=403, reason=f"the request has come through a proxy{_PROXY}")
+        if client is None or server is None or _address(client[0]) is None:
+            return None  # it is no TCP connection, and the permissions of a Unix socket decide who may use that
+        if find_peer_user(client, server) in (os.geteuid(), _ROOT):
+            return None
+        return Refusal(status=403, reason="without a key, this server answers only the user who started it")
 
     def is_open(self, path: str) -> bool:
         return path in self.open_paths or path.rpartition("/")[0] in self.open_parents

@@ -90,7 +90,7 @@ class HttpGuard:
         def every(name: bytes) -> list[bytes]:
             return [value for key, value in headers if key.lower() == name]
 
-        return self._access.refusal(
+        refusal = self._access.refusal(
             # A web socket carries answers to any page that may open it.
             method=scope.get("method", "POST"),
             path=scope["path"],
@@ -98,6 +98,12 @@ class HttpGuard:
             origins=[value.decode("latin-1") for value in every(b"origin")],
             authorizations=every(b"authorization"),
             scheme="https" if scope.get("scheme") in ("https", "wss") else "http",
+        )
+        return refusal or self._access.refuse_other_user(
+            path=scope["path"],
+            client=scope.get("client"),
+            server=scope.get("server"),
+            is_forwarded=bool(every(b"x-forwarded-for")),
         )
 
     async def _body(self, receive: Receive, max_bytes: int | None) -> bytes:
