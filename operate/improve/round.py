@@ -13,10 +13,12 @@ from dataclasses import asdict
 from pathlib import Path
 from statistics import fmean
 
+from conf.copies import guard_copies
 from conf.errors import DataError, QuorumError
 from conf.events import showing_file_notes
 from conf.output import replace_text
 from conf.schema.root import TrainConfig
+from conf.sources import list_sources
 from conf.terminal import say, visible
 from operate.improve.answers import Reply, ask_model
 from operate.improve.evidence import Examiner
@@ -57,7 +59,11 @@ def improve_project(project: Path, settings: Sequence[str], *, trust: bool = Fal
         config = read_settings(project, settings)
         current_version(project)  # before a file is made
         try:
-            with lock_rounds(project), ExecutorPool(config.reward.server.executors) as pool:
+            with (
+                lock_rounds(project),
+                guard_copies(project, list_sources(config)),
+                ExecutorPool(config.reward.server.executors) as pool,
+            ):
                 tidy_rounds(project)
                 try:
                     return _Round(project, config, Examiner(config, pool), started, trust=trust).run()

@@ -18,6 +18,8 @@ from functools import cache
 from pathlib import Path
 from typing import Any
 
+from conf.copies import name_readers
+from conf.output import create_shared_file
 from conf.schema.reward import BudgetConfig
 from records.digests import digest_of
 from records.summary import engine_versions
@@ -115,11 +117,16 @@ class PreparedCache:
     """An SQLite file, which runs and threads may share. If it cannot be used, that is said once, and runs go on."""
 
     def __init__(self, folder: Path) -> None:
-        self._file = folder / f"{name_code()}.sqlite"
+        self._folder = folder
         self._lock = threading.Lock()
         self._connection: sqlite3.Connection | None = None
         self._reads = self._writes = True
         self._first_contents: dict[str, str | None] = {}
+
+    @property
+    def _file(self) -> Path:
+        """Runs share it only if the same users may read their data, which is known once that is loaded."""
+        return self._folder / f"{name_code()}{name_readers(self._folder)}.sqlite"
 
     def name_entries(self, settings: object, tasks: Sequence[SqlTask]) -> list[bytes | None]:
         """None for a task whose databases have no lasting name."""
@@ -177,7 +184,7 @@ class PreparedCache:
 
     def _connect(self) -> sqlite3.Connection:
         if self._connection is None:
-            self._file.parent.mkdir(parents=True, exist_ok=True)
+            create_shared_file(self._file, holds_copies=True)
             self._connection = sqlite3.connect(self._file, timeout=LOCK_S, check_same_thread=False)
             self._connection.execute("PRAGMA synchronous = OFF")
             self._connection.execute(_TABLE)

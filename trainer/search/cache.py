@@ -10,6 +10,7 @@ import json
 from collections.abc import Sequence
 from pathlib import Path
 
+from conf.copies import name_readers
 from conf.schema.root import TrainConfig
 from rewards.carriers import SqlTask
 from rewards.sql.clock import may_read_clock
@@ -44,4 +45,5 @@ def locate_search(config: TrainConfig, asked: Sequence[SqlTask], known: Sequence
             if may_read_clock(task) or (len(places) == 1 and may_read_clock(task, (one.sql for one in known))):
                 add(config.reward.execution.budget.clock_ms)
         add([task.id, places[database], task.question, task.evidence, task.answer, task.denotation, task.ordered])
-    return Path(config.sft.cache, FOLDER, f"{digest.hexdigest()[:20]}.jsonl")
+    folder = Path(config.sft.cache, FOLDER)
+    return folder / f"{digest.hexdigest()[:20]}{name_readers(folder)}.jsonl"

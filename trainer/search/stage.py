@@ -14,6 +14,7 @@ from time import monotonic
 
 from pydantic import BaseModel, ValidationError
 
+from conf.copies import public_files
 from conf.errors import first_line
 from conf.output import replace_text
 from conf.schema.root import TrainConfig
@@ -106,7 +107,8 @@ def _read_labels(config: TrainConfig, asked: Sequence[SqlTask], pool: ExecutorPo
 def _keep(file: Path, found: Sequence[SqlTask]) -> None:
     """A read-only cache is enough for a run whose SFT stage it holds."""
     try:
-        file.parent.mkdir(parents=True, exist_ok=True)
+        with public_files():
+            file.parent.mkdir(parents=True, exist_ok=True)
         _write(file, found)
     except OSError as error:
         logger.warning(f"other runs will search again, because sft.cache cannot be written: {error}")

@@ -1,7 +1,9 @@
 """What commands write is no more open than what they read, and a team can still share its runs."""
 
 import json
+import os
 import sys
+from contextlib import closing
 from dataclasses import replace
 from pathlib import Path
 
@@ -9,7 +11,7 @@ import pytest
 
 from benchmarks import jsonl
 from conf.cli import run_entrypoint
-from conf.copies import guard_copies
+from conf.copies import guard_copies, note_sources
 from conf.schema.benchmark import JsonlBenchmark
 from operate.export.of_run import export_run
 from records.index.__main__ import main as runs_command
@@ -19,6 +21,7 @@ from tests.support.databases.dogs import write_dogs
 from tests.support.other_users import ADA, BEN, acting_as, needs_root, read_mode, team_folder, umask  # noqa: F401
 from tests.support.runs.finished_run import rewrite, run  # noqa: F401 (a fixture)
 from tests.support.runs.index import ROW
+from trainer.prepared.cache import PreparedCache
 
 MODES = pytest.mark.parametrize(("mode", "expected"), [(0o644, {0o755, 0o644}), (0o600, {0o700, 0o600})])
 
@@ -81,3 +84,14 @@ def test_a_team_shares_an_index_that_has_no_text_of_a_closed_run(team_folder, mo
             assert runs_command() == code
     printed = capsys.readouterr().out
     assert ("own" in printed, "bens" in printed, "Zanzibar" in printed) == (True, True, False)
+
+
+def test_runs_share_prepared_questions_only_with_those_of_the_same_readers(tmp_path):
+    os.umask(0o002)
+    for mode, text in ((0o664, "Leeds"), (0o660, "Cusco"), (0o600, "Zanzibar")):
+        (database := tmp_path / f"{text}.sqlite").touch(mode)
+        with guard_copies(tmp_path / "run"), closing(PreparedCache(tmp_path / "prepared")) as cache:
+            note_sources([database])
+            cache.write({b"name": text})
+        holders = [file for file in (tmp_path / "prepared").iterdir() if text.encode() in file.read_bytes()]
+        assert [read_mode(file) for file in holders] == [mode]
