@@ -34,6 +34,7 @@ from conf.paths import absolute
 from conf.schema.reward import write_moment
 from conf.schema.root import TrainConfig
 from conf.settings_file import settings
+from conf.sources import guard_output
 from conf.terminal import say
 from conf.verbs import VERBS, schema_of
 from quorum._answering import Answering
@@ -124,7 +125,8 @@ def bench(name: str, given: Given) -> BenchResult:
     values = config.model_dump()
     if values.get("plan"):
         raise ConfigError(f"plan=true makes no scores to return: run `quorum bench {name} plan=true` in a shell")
-    measure_of(name)(config)
+    with guard_output(config):
+        measure_of(name)(config)
     folder = Path(values["output"])
     return BenchResult(folder=folder, scores=json.loads((folder / SCORES).read_text(encoding="utf-8")))
 
