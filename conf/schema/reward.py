@@ -181,8 +181,9 @@ class FormatReward(Section):
     """The answer must parse as a query; it need not run. false, as published: any text after </think> has the form."""
     strict: Annotated[bool | None, Needs()] = None
     """true, as published: the query must stand alone, or alone in a code fence. false: it is also found in <answer>,
-    <solution> or <sql> tags, and after prose. null: false for prompts that are yours (rows of messages, Python's
-    scorers, cases with "thinking": false), otherwise true."""
+    <solution> or <sql> tags, and after prose. null: false for prompts that are yours (prompt.file, prompt.system,
+    prompt.user, rows of messages, Python's scorers, cases with "thinking": false), and in `quorum score` without a
+    format component. Otherwise true."""
 
 
 class ExecutionReward(Section):

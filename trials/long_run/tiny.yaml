@@ -18,3 +18,5 @@ reward:
     embedder: {type: hashing}
 logging:
   wandb: {mode: offline}
+# The published update moves too few weights of this model to teach it, and the trial is about the trainer.
+plan: {refuse: false}
