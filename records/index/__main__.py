@@ -30,7 +30,7 @@ from records.bucket.reading import NotCopied, copy_index, copy_run, describe_abs
 from records.dependents import list_dependents
 from records.digests import digest_of
 from records.index.collect import checkpoints, collect, garbage
-from records.index.job_models import is_job_model, list_job_models
+from records.index.job_models import find_service_folder, is_job_model, list_job_models
 from records.index.own_row import digest_newest
 from records.index.ranking import ranking
 from records.index.stages import StageCollector, UnusedStage
@@ -221,6 +221,8 @@ def _gc(index: RunIndex, arguments: argparse.Namespace) -> str:
     unused = [stage for stage in collector.find() if not any(is_job_model(folder, models) for folder in stage.sizes)]
     stages = [stage for stage in unused if arguments.stages and not stage.doubt]
     _tell_stages([stage for stage in unused if stage not in stages])
+    if find_service_folder(index.path) is not None:
+        say("`quorum jobs clean` also offers the trainer service's failed runs and unused uploads")
     if not found.folders and not found.rows and not stages:
         return "nothing to delete\n"
     lines = [f"{size / 2**20:8.1f} MiB  {visible(_describe_checkpoint(folder))}" for folder, size in found.folders]
@@ -242,7 +244,8 @@ VERBS = {"list": _list, "show": _show, "compare": _compare, "diff": _compare, "g
 def _answer(arguments: argparse.Namespace) -> str:
     service, key = parse_service_address(arguments.index), bucket_key(arguments.index)
     if service is not None and arguments.verb in ("list", "gc"):
-        advice = f"`quorum jobs list --address {service}` lists its runs"
+        verb, effect = ("list", "lists its runs") if arguments.verb == "list" else ("clean", "frees its disk")
+        advice = f"`quorum jobs {verb} --address {service}` {effect}"
         raise QuorumError(f"the trainer service takes only show and compare: {advice}")
     if key is None:
         return VERBS[arguments.verb](RunIndex(arguments.index), arguments)

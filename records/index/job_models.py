@@ -24,11 +24,16 @@ _ARGUMENTS = """
 """
 
 
+def find_service_folder(index: Path) -> Path | None:
+    """The folder of the trainer service in which a run index lies, if any."""
+    return next((folder for folder in index.resolve().parents if (folder / OWN_FILES).is_dir()), None)
+
+
 def list_job_models(index: Path) -> list[Path]:
     """Returns no folder unless the run index lies in a service's folder. For RUN@STEP, it returns the whole run.
     Raises QuorumError.
     """
-    service = next((folder for folder in index.resolve().parents if (folder / OWN_FILES).is_dir()), None)
+    service = find_service_folder(index)
     if service is None or not (service / JOBS).exists():
         return []
     return [folder.resolve() for folder, _ in list_named_models(_read_arguments(service / JOBS))]

@@ -58,6 +58,8 @@ def _has_results(job: JobRecord) -> bool:
     """A run in a bucket may have some, which only its driver can tell."""
     if bucket_key(job.results) is not None:
         return job.submission.afresh
+    if job.submission.kind == "benchmark":  # a comparison of models has a folder for each, and no scores of its own
+        return any(job.folder.glob("[!.]*"))
     return has_rows(job.folder) or any((job.folder / name).is_file() for name in (SCORES, GENERATIONS))
 
 

@@ -14,6 +14,7 @@ from pathlib import Path
 from operate.jobs.service.admission import JobRefused
 from operate.jobs.service.disk_usage import measure_bytes
 from operate.jobs.service.housekeeping_messages import Cleanup, Deleted, Deletion, Item
+from operate.jobs.service.job_files import READ_FAULTS
 from operate.jobs.service.job_record import JobRecord
 from operate.jobs.service.needs import find_need
 from operate.jobs.service.ownership import Runs, find_index, is_in_service, update_index
@@ -119,14 +120,20 @@ def _plan_leftovers(queue: JobQueue, plan: _Plan, owners: Sequence[JobRecord]) -
     may_run = [job for job in queue.store.list_jobs() if job.outcome != "SUCCEEDED" and job.replaced_by is None]
     models = [model.resolve() for job in may_run for model, _ in list_named_models(job.submission.arguments)]
     index = RunIndex(index_path(str(queue.folder / "runs"), None))
-    rows, by_folder = index.rows(), {job.folder.resolve(): job for job in owners}
-    spared = [checkpoint.resolve() for run in by_folder for checkpoint in list_kept(run)]
-    for folder, size in garbage(rows, spared).folders:
-        job = by_folder.get(folder.parents[1])
-        if job is not None and not is_job_model(folder, models):
-            name = f"{job.run_name}/{folder.name}"
-            item = Item(kind="checkpoint", name=name, owner=job.submission.submitter, bytes=size)
-            plan.parts.append(_Part(item=item, delete=partial(remove, folder)))
+    rows = index.rows()
+    parents = [Path(row.parent).resolve() for row in rows if row.parent]
+    for job in owners:
+        run = job.folder.resolve()
+        try:
+            found = garbage([row for row in rows if Path(row.folder) == run], [*parents, *list_kept(run)])
+        except READ_FAULTS as error:
+            plan.kept.append(f"the checkpoints of {job.run_name} stay, because it cannot be read: {error}")
+            continue
+        for folder, size in found.folders:
+            if not is_job_model(folder, models):
+                name = f"{job.run_name}/{folder.name}"
+                item = Item(kind="checkpoint", name=name, owner=job.submission.submitter, bytes=size)
+                plan.parts.append(_Part(item=item, delete=partial(remove, folder)))
     collector = StageCollector(rows, index.path.parent)
     for stage in collector.find():
         is_named = any(is_job_model(folder, models) for folder in stage.sizes)

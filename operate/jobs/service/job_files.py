@@ -109,7 +109,10 @@ class JobFiles:
     def measure_work(self) -> dict[str, int]:
         """Numbers that rise only as the job gets on."""
         results, progress = self._job.folder, self.read_progress()
-        checkpoints = finished_checkpoints(results / CHECKPOINTS)
+        try:
+            checkpoints = finished_checkpoints(results / CHECKPOINTS)
+        except OSError:  # the attempt must be closed all the same
+            checkpoints = []
         work = {
             "checkpoint": step_of(checkpoints[-1]) if checkpoints else 0,
             "generations": os.path.getsize(results / GENERATIONS) if os.path.isfile(results / GENERATIONS) else 0,

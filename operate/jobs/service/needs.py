@@ -3,6 +3,7 @@
 import os
 import re
 from collections.abc import Collection, Iterator, Mapping, Sequence
+from contextlib import suppress
 from pathlib import Path
 
 from operate.jobs.service.job_record import JobRecord
@@ -24,11 +25,18 @@ def explain_awaited_run(job: JobRecord, owners: Mapping[str, JobRecord]) -> str 
             return reason
     for run, step in _list_named_steps(job):
         owner = next((owner for owner in owners.values() if owner.folder == run and owner.id != job.id), None)
-        if owner is None or any(step_of(checkpoint) >= step for checkpoint in checkpoints(run)):
+        if owner is None or _has_reached(run, step):
             continue
         if reason := _explain_owner(job, owner, f"step {step} of the run {owner.run_name}"):
             return reason
     return None
+
+
+def _has_reached(run: Path, step: int) -> bool:
+    try:
+        return any(step_of(checkpoint) >= step for checkpoint in checkpoints(run))
+    except OSError:  # the job's driver says why the run cannot be read
+        return True
 
 
 def _explain_owner(job: JobRecord, owner: JobRecord, awaited: str) -> str | None:
@@ -47,8 +55,9 @@ def keep_named_steps(job: JobRecord, job_folder: Path) -> None:
 
 
 def release_named_steps(job: JobRecord, job_folder: Path) -> None:
-    for checkpoint in _list_named_checkpoints(job):
-        remove_dependent(checkpoint, job_folder)
+    with suppress(OSError):  # a mark that stays only keeps a checkpoint
+        for checkpoint in _list_named_checkpoints(job):
+            remove_dependent(checkpoint, job_folder)
 
 
 def find_need(folder: Path, name: str, others: Sequence[JobRecord], leaving: Collection[Path] = ()) -> str | None:

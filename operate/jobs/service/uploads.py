@@ -257,7 +257,7 @@ class Uploads:
         if size > room:
             raise UploadRefused(
                 f"the service's disk has room for {room / 2**20:.0f} MiB more, and {size / 2**20:.1f} MiB are needed: "
-                "delete old jobs, or put the files on a disk that the cluster sees",
+                "free some with `quorum jobs clean`, or put the files on a disk that the cluster sees",
                 413,
             )
 

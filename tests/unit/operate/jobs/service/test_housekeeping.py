@@ -236,3 +236,12 @@ def test_a_long_log_is_printed_in_parts(served, monkeypatch, options):
     monkeypatch.setattr(sys, "argv", ["quorum", "logs", "loud", *options])
     assert jobs_command.main() == 0
     assert ("".join(parts) == log, max(map(len, parts))) == (True, 2**20)
+
+
+def test_a_damaged_run_keeps_its_checkpoints_and_the_others_are_cleaned(served, run):
+    damaged, whole = train(served, "damaged"), train(served, "whole")
+    for folder in (damaged, whole):
+        save_checkpoint(folder, 3, {"policy/config.json": b"{}"})
+    (damaged / "metrics.jsonl").write_text("no row\n")
+    assert "the checkpoints of damaged stay, because it cannot be read" in run("clean", "--yes")
+    assert [len(checkpoints(folder)) for folder in (damaged, whole)] == [3, 2]

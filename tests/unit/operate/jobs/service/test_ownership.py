@@ -170,3 +170,19 @@ def test_a_run_whose_job_is_lost_keeps_its_address(tmp_path, monkeypatch, caplog
         ]
         assert served.http.get("/api/runs/.cache/files").status_code == 404
     assert "belong to no known job, such as mine-1" in caplog.text
+
+
+def test_a_benchmark_goes_on_from_unfinished_results_and_never_overwrites_scores(service):
+    output, fields = service.queue.folder / "runs" / "scored", {"module": "benchmarks.head_to_head"}
+    service.submit("scored", **fields)
+    (output / "first_model").mkdir(parents=True)
+    service.ray.exit("scored", 1)
+    service.step()
+    assert service.resubmit("again", "scored", **fields).notice == "this job continues the job scored of first"
+    (output / "scores.json").write_text("{}")
+    service.ray.exit("again", 0)
+    service.step()
+    with pytest.raises(JobRefused, match="holds earlier results of first"):
+        service.resubmit("third", "scored", **fields)
+    service.resubmit("third", "scored", afresh=True, **fields)
+    assert (output.with_name("scored-old1") / "scores.json").is_file()

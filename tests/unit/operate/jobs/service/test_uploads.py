@@ -15,6 +15,7 @@ from conf import readers
 from conf.web.service_connection import ServiceConnection, ServiceRefused, ServiceUnavailable
 from operate.jobs import uploader
 from operate.jobs.sent_files import FileChanged, hash_file
+from operate.jobs.service.disk_usage import measure_bytes
 from operate.jobs.service.unused_inputs import find_unused_inputs, remove_unused_inputs
 from operate.jobs.service.uploads import SPARE_BYTES
 from operate.jobs.service_client import find_service
@@ -79,8 +80,8 @@ def limit_disk(served, monkeypatch, room):
     """The disk has `room` bytes for uploads."""
 
     def measure(_):
-        used = sum(file.stat().st_size for file in served.service.queue.uploads.files.iterdir())
-        return SimpleNamespace(free=SPARE_BYTES + room - used)
+        used = measure_bytes(served.service.queue.uploads.files)
+        return SimpleNamespace(total=SPARE_BYTES + room, free=SPARE_BYTES + room - used)
 
     monkeypatch.setattr(shutil, "disk_usage", measure)
 
