@@ -206,7 +206,7 @@ def _jobs(to: ArgumentParser) -> None:
             continue
         one.add_argument(
             "--address",
-            help="of the trainer service or of Ray, such as http://HEAD:8265 (default: $RAY_API_SERVER_ADDRESS, or the "
+            help="of the trainer service or of Ray, such as http://HEAD:8266 (default: $RAY_API_SERVER_ADDRESS, or the "
             "head that `quorum submit` started here)",
         )
         if verb in ("list", "status", "disk"):

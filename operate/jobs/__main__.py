@@ -45,7 +45,7 @@ def _client(address: str | None) -> Client:
         chosen = head.address if head else None
     if chosen is None:
         raise JobsUnavailable(
-            f"no cluster is known: give --address http://HEAD:8265, set {ADDRESS_VARIABLE}, or submit without an "
+            f"no cluster is known: give --address http://HEAD:8266, set {ADDRESS_VARIABLE}, or submit without an "
             "address, which starts a head here"
         )
     return connect(chosen)
@@ -121,7 +121,7 @@ def resubmit(client: JobsClient, job: JobInfo) -> str:
     this version refuses.
     """
     from conf.load import load
-    from operate.jobs.settings import KINDS, find_starter, find_teacher_starter
+    from operate.jobs.settings import KINDS, find_starters
     from operate.jobs.submit import FUNCTIONS, submit
 
     if not job.ended:
@@ -130,11 +130,10 @@ def resubmit(client: JobsClient, job: JobInfo) -> str:
         raise QuorumError(f"{job.id} was not submitted by quorum: its command is {job.entrypoint}")
     python, module, *settings = json.loads(job.metadata[ARGUMENTS])
     folder, arguments = job.metadata[FOLDER], continued(module, settings)
-    starter = teacher_starter = None
+    starters: tuple[str, ...] = ()
     for kind in KINDS.values():
         if kind.module == module:
-            config = load(kind.schema, kind.primary, arguments)
-            starter, teacher_starter = find_starter(config), find_teacher_starter(config)
+            starters = find_starters(load(kind.schema, kind.primary, arguments))
     return submit(
         client.address,
         python=python,
@@ -142,8 +141,7 @@ def resubmit(client: JobsClient, job: JobInfo) -> str:
         arguments=arguments,
         name=job.run or job.id,
         folder=folder,
-        starter=starter,
-        teacher_starter=teacher_starter,
+        starters=starters,
         functions=json.loads(job.metadata.get(FUNCTIONS, "[]")),
     )
 

@@ -124,14 +124,12 @@ def submit(
     name: str,
     folder: str,
     starters: Sequence[str] = (),
-    starter: str | None = None,
-    teacher_starter: str | None = None,
     functions: Sequence[str] = (),
 ) -> str:
     """Submits `python -m module arguments`. Returns the job's id. Raises SubmitFailed, PackageTooLarge."""
     command = [python, module, *arguments]
     with tempfile.TemporaryDirectory(prefix="quorum-package-") as package:
-        stage(CONF.parent, Path(package), module, [*starters, *filter(None, (starter, teacher_starter))])
+        stage(CONF.parent, Path(package), module, starters)
         job = describe_job(
             name_job(name),
             command=command,

@@ -1,11 +1,11 @@
 """The routes that submit, list, stop and resume jobs, and that take their files."""
 
-from importlib import metadata
 from typing import Annotated, Literal
 
-from fastapi import FastAPI, HTTPException, Query, Request
+from fastapi import FastAPI, Header, HTTPException, Query, Request
 from starlette.requests import ClientDisconnect
 
+from conf.web.service_connection import VERSION_HEADER, describe_versions, read_version
 from operate.jobs.service.dispatcher import Dispatcher
 from operate.jobs.service.job_record import JobRecord
 from operate.jobs.service.messages import (
@@ -29,6 +29,7 @@ from operate.jobs.service.uploads import has_same_files
 from operate.jobs.service.views import Views
 
 UPLOADS = "/api/uploads/"
+_ClientVersion = Annotated[str | None, Header(alias=VERSION_HEADER, description="The version of the client's Quorum.")]
 _BYTES = {"content": {"application/octet-stream": {"schema": {"type": "string", "format": "binary"}}}}
 
 
@@ -43,10 +44,15 @@ def add_job_routes(app: FastAPI, queue: JobQueue, dispatcher: Dispatcher) -> Non
         return Views(queue.store.list_jobs(), dispatcher).view(job)
 
     @app.put("/api/jobs/{job}", tags=["jobs"])
-    def submit_job(job: Name, submission: Submission) -> JobView:
+    def submit_job(job: Name, submission: Submission, version: _ClientVersion = None) -> JobView:
         """Records a job under an id of the submitter's choice. The same request again changes nothing."""
+        is_new = queue.store.find(job) is None
         with queue.uploads.submitting(submission):
-            return view(queue.submit(job, submission))
+            record = queue.submit(job, submission)
+        if is_new and version != read_version():
+            difference = describe_versions(client=version or "of an unknown version", service=read_version())
+            queue.open_files(record).note(difference)
+        return view(record)
 
     @app.get("/api/jobs/{job}", tags=["jobs"])
     def read_job(job: str) -> JobView:
@@ -100,7 +106,7 @@ def add_list_route(app: FastAPI, queue: JobQueue, dispatcher: Dispatcher) -> Non
 
 def add_upload_routes(app: FastAPI, queue: JobQueue) -> None:
     uploads = queue.uploads
-    about = About(version=metadata.version("quorum-sql"), folder=str(queue.folder), max_upload_bytes=uploads.max_bytes)
+    about = About(version=read_version(), folder=str(queue.folder), max_upload_bytes=uploads.max_bytes)
 
     @app.get("/api/version", tags=["service"])
     def describe_service() -> About:

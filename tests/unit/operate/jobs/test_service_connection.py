@@ -13,7 +13,13 @@ import pytest
 from conf.errors import ConfigError
 from conf.notice import warn_once
 from conf.web.address import reserve_port
-from conf.web.service_connection import ServiceConnection, ServiceRefused, ServiceUnavailable, read_version
+from conf.web.service_connection import (
+    VERSION_HEADER,
+    ServiceConnection,
+    ServiceRefused,
+    ServiceUnavailable,
+    read_version,
+)
 from operate.jobs import command
 from operate.jobs.service_client import choose_cluster, find_service
 from operate.jobs.uploader import Uploader
@@ -77,6 +83,19 @@ def test_another_version_gets_a_warning_that_names_both(tmp_path, monkeypatch, c
     with serve_proxy() as address:
         find_service(address)
     assert f"the client has Quorum {read_version()}, and the trainer service has 0.1." in capsys.readouterr().err
+
+
+@pytest.mark.parametrize(("stated", "shown"), [({}, "of an unknown version"), ({VERSION_HEADER: "0.1"}, "0.1")])
+def test_the_log_of_a_job_says_once_that_its_client_had_another_version(tmp_path, monkeypatch, stated, shown):
+    with serve_jobs(tmp_path, monkeypatch) as served:
+        served.submit("same")
+        del served.http.headers[VERSION_HEADER]
+        served.http.headers.update(stated)
+        for _ in range(2):
+            served.submit("other")
+        same, other = (served.http.get(f"/api/jobs/{job}/log").json()["text"] for job in ("same-1", "other-1"))
+    assert "the client has" not in same
+    assert other.count(f"the client has Quorum {shown}, and the trainer service has {read_version()}.") == 1
 
 
 def test_every_request_trusts_the_authorities_of_the_system(tmp_path, monkeypatch):
