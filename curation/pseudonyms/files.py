@@ -31,6 +31,7 @@ from rewards.sql.table_sets import list_tables
 from rewards.tables.folders import TABLE_SUFFIXES
 from rewards.tables.limits import settings_file
 from rewards.tables.records import fold_key, read_json_lines, read_lines_text
+from rewards.tables.workbook import is_workbook
 
 _BY_SUFFIX = {
     SCRIPT_SUFFIX: "postgres",
@@ -225,7 +226,7 @@ class Copier:
         if on_server(value) or is_server_address(value):  # an address may hold a password
             raise DataError(f"{file} names a database on a server: name a {SCRIPT_SUFFIX} script of pg_dump instead")
         database = file.parent / plain_path(value)
-        if is_table_set(database) and is_present(database):
+        if is_table_set(database) and is_present(database) and not (database.is_file() and is_workbook(database)):
             return os.path.relpath(self._add_tables(database.resolve()), self._place(file).parent)
         if not os.path.isfile(database):
             self._replacer.notes.add(f"{file.name} names a database that is no file here, and so has no copy")

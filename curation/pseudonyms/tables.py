@@ -26,8 +26,8 @@ def copy_cells(
     """`relink` gives the new value of a cell that names databases, and None for other cells. A table of a database
     loses its rows of totals, which a reader may not know again under a pseudonym.
     """
-    from rewards.tables.load import open_table, quotes_spaces  # they import DuckDB
-    from rewards.tables.markers import OF_PROGRAMS
+    from rewards.tables.markers import OF_PROGRAMS  # these modules import DuckDB
+    from rewards.tables.table_cells import open_table, quotes_spaces
 
     try:
         with open(target or os.devnull, "w", encoding="utf-8", newline="") as new:

@@ -16,7 +16,10 @@ import duckdb
 from curation.single_table.schema import create_table
 from rewards.quoting import quote_text
 from rewards.sql.duckdb.files import read_findings, readable
+from rewards.sql.duckdb.schema import read_schema
+from rewards.sql.files import is_table_set
 from rewards.sql.schema import Column, DatabaseUnreadable, Table, fold, identifier
+from rewards.tables.settings import advise
 
 BLOCK_BYTES = 16384
 
@@ -59,8 +62,10 @@ class DatabaseWriter:
         except DatabaseUnreadable as error:
             raise TableUnusable(str(error)) from error
         for choice in choices:  # a copy would keep the guess, and forget that it is one
-            if any(assumption.changes_cells for assumption in choice.alternatives):
+            if not choice.column or any(assumption.changes_cells for assumption in choice.alternatives):
                 raise TableUnusable(f"the rows depend on {choice.cause}")
+        if is_table_set(source):
+            _require_table(source)
         self._connection.execute(f"ATTACH {quote_text(loaded)} AS given (READ_ONLY)")
         try:
             given = f"given.{identifier(source.stem)}"
@@ -105,6 +110,13 @@ def _is_fraction(cell: object) -> bool:
     if isinstance(cell, str):
         return bool(re.search(r"\.(\d*[1-9]|000\s*$)", cell))
     return isinstance(cell, float | Decimal) and cell == cell and cell % 1 != 0
+
+
+def _require_table(workbook: Path) -> None:
+    """Raises TableUnusable unless the workbook's sheets give a table with its name."""
+    schema = read_schema(str(workbook))
+    if workbook.stem not in [table.name for table in (*schema.tables, *schema.parts)]:
+        raise TableUnusable(f"{workbook} has several tables: {advise(workbook, 'sheet: NAME')}")
 
 
 def _refuse_fraction(column: Column, cell: object) -> None:

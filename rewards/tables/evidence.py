@@ -126,6 +126,11 @@ class Evidence:
             return False
         return self._continues_ids() or any(self._are_consecutive(column) for column in self._days[:2])
 
+    def cover_own_periods(self) -> bool:
+        """Whether each file has several days or times, and none in the period of another file."""
+        spans = ((column, self._read_ranges(column)) for column in self._days[:2])
+        return any(all(low != high for low, high in own) and self._are_consecutive(column) for column, own in spans)
+
     def is_list(self) -> bool:
         """Whether the files have only texts beside their first column, as lists of codes do."""
         return not set(self._columns[1:]) & {*self._numbers, *self._days}

@@ -67,6 +67,17 @@ class FileName:
         words = [word[0].lower() for word in self.words]
         return tuple(_NUMBER if _is_label(words, place) else word for place, word in enumerate(words))
 
+    @property
+    def series(self) -> tuple[str, ...]:
+        """The same for files of one pattern whose labels count in one unit. 2024 is no sibling of Jan, nor h1 of q1."""
+        return tuple(_name_unit(word[0].lower()) for word in self.words)
+
+
+def _name_unit(word: str) -> str:
+    if word.isdigit():
+        return _NUMBER * (len(word) if len(word) > 3 else 1)
+    return "/month" if word in _MONTHS else word
+
 
 def _is_label(words: Sequence[str], place: int) -> bool:
     is_counted = words[place] in _COUNTED and "".join(words[place + 1 : place + 2]).isdigit()

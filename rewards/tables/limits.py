@@ -20,6 +20,8 @@ MAX_DEPTH = 16
 """Most levels of lists and structures in a column of a Parquet file."""
 PART_OF = "Quorum: a part of "
 """The comment of a part of a united table (unite.py), before the name of that table."""
+PART_COLUMN, YEAR_COLUMN = "file_part", "file_year"
+"""The columns that tell from which file a row of a united table comes."""
 
 
 class FileUnreadable(QuorumError):

@@ -4,13 +4,10 @@ Guarantees: no row is dropped and no cell is changed without a note, except that
 cells are NULL. A plain file gets the names and types that DuckDB's `read_csv` gives it.
 """
 
-import re
-from collections import deque
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass, replace
 from functools import partial
-from itertools import islice
 from pathlib import Path
 
 import duckdb
@@ -18,22 +15,22 @@ from duckdb.sqltypes import DuckDBPyType
 
 from rewards.quoting import quote_name, quote_text
 from rewards.tables.causes import describe_century
-from rewards.tables.cells import Cells, open_cells
+from rewards.tables.cells import Cells
 from rewards.tables.choices import NO_ASSUMPTION, Assumption, OpenChoice
 from rewards.tables.columns import Conventions, Profile, decide_columns, describe_text, find_conventions, list_open
 from rewards.tables.convert import Converted, Source, convert_table
 from rewards.tables.dates import EARLY_CENTURY, OPEN_YEARS
 from rewards.tables.derived_columns import add_derived_columns
 from rewards.tables.forms import ORDERS
-from rewards.tables.header import HEAD_ROWS, Row, count_filled, is_data, name_columns
-from rewards.tables.limits import MAX_DEPTH, FileEmpty, FileUnreadable, check_width
-from rewards.tables.markers import OF_PROGRAMS, Markers, apply_markers, describe_markers, find_markers, replace_markers
+from rewards.tables.header import name_columns
+from rewards.tables.limits import MAX_DEPTH, FileUnreadable, check_width
+from rewards.tables.markers import Markers, apply_markers, describe_markers, find_markers, replace_markers
 from rewards.tables.packed import PACKINGS, unpack_table
 from rewards.tables.profile import SAMPLED_CHARS, profile_cells
 from rewards.tables.scan import scan_copy, scan_directly, with_bare_nulls
-from rewards.tables.settings import TableSettings, advise, read_settings
-from rewards.tables.totals import Totals, describe_doubt, drop_rows, find_totals
-from rewards.tables.workbook import is_workbook, list_sheets
+from rewards.tables.settings import TableSettings, read_settings
+from rewards.tables.table_cells import open_sheet, quotes_spaces
+from rewards.tables.totals import Totals, describe_doubt, drop_totals, find_totals
 
 _CHANGES = {
     "blank": "has rows of empty cells, which were left out",
@@ -98,7 +95,7 @@ def load_table(
         _load_parquet(connection, path, table, scratch)
     else:
         with _unpacked(path, scratch) as plain:
-            cells, settings = _open_sheet(plain, read_settings(path), sheet)
+            cells, settings = open_sheet(plain, read_settings(path), sheet)
             read = _load_cells(connection, cells, table, scratch, settings, text, unconverted, beside, assumed)
     known = Conventions(dates=read.shown.dates or beside.dates, decimal=read.shown.decimal or beside.decimal)
     derived = _derive(connection, path, table, scratch, known, assumed)
@@ -170,15 +167,6 @@ def _load_parquet(connection: duckdb.DuckDBPyConnection, path: Path, table: str,
     raise FileUnreadable(f"{path} has a column that is nested more than {MAX_DEPTH} levels deep")
 
 
-def _open_sheet(path: Path, settings: TableSettings, sheet: str | None) -> tuple[Cells, TableSettings]:
-    """The cells, and the settings that hold for them. The setting `text` may also name columns of other sheets."""
-    if sheet is None:
-        return open_table(path, settings), settings
-    cells = open_table(path, settings.model_copy(update={"sheet": sheet}))
-    names = {name.lower() for name in name_columns(cells.header)}
-    return cells, settings.model_copy(update={"text": tuple(one for one in settings.text if one.lower() in names)})
-
-
 def _load_cells(
     connection: duckdb.DuckDBPyConnection,
     cells: Cells,
@@ -217,10 +205,10 @@ def _load_cells(
         converted, source = convert(scan), replace(source, scan=scan)
         converted.counts["blank"] += blank
     totals = Totals() if settings.footer == 0 else find_totals(connection, table)
+    total_rows: list[int] = []
     if totals.rows:  # a label such as Total may have made texts of a column of years
-        connection.execute(f"DROP TABLE {table}")
-        source = replace(source, scan=drop_rows(source, totals.rows))
-        converted = replace(convert(source.scan), counts=converted.counts)
+        scan, total_rows = drop_totals(connection, table, source, totals)
+        converted, source = replace(convert(scan), counts=converted.counts), replace(source, scan=scan)
     markers = Markers()
     if settings.missing is None:
         has_missing = converted.counts["missing"] > 0
@@ -238,7 +226,7 @@ def _load_cells(
     doubts = [describe_doubt(connection, path, table, totals)] if totals.doubtful else []
     centuries = _find_open_centuries(connection, path, table, converted.profiles) if settings.century is None else []
     read = _sum_up(notes, converted.profiles, settings, separator, markers)
-    return replace(read, choices=[*converted.choices, *centuries, *doubts], total_rows=totals.rows)
+    return replace(read, choices=[*converted.choices, *centuries, *doubts], total_rows=total_rows)
 
 
 def _find_open_centuries(
@@ -291,56 +279,3 @@ def _describe_texts(
             note = describe_text(path, name, profile_cells(name, [row[place] for row in rows], settings), note)
         if note:
             yield note
-
-
-def open_table(path: Path, settings: TableSettings) -> Cells:
-    """The cells, without the footer, and with the first row among them if that is no header."""
-    sheets = list_sheets(path) if is_workbook(path) and settings.sheet is None else None
-    cells = open_cells(
-        path,
-        encoding=settings.encoding,
-        separator=settings.separator,
-        sheet=sheets.tables[0] if sheets and sheets.tables else settings.sheet,
-        header_line=settings.header,
-    )
-    if not cells.header:
-        raise FileEmpty(f"{path} holds no table: it is empty")
-    if sheets:
-        cells = replace(cells, notes=(*cells.notes, *sheets.describe()))
-    if settings.footer:
-        cells = replace(cells, source=partial(_drop_footer, cells.source, settings.footer))
-    if settings.header is not None:
-        return cells
-    below = [row for line, row in islice(cells.source(), HEAD_ROWS) if line > cells.line]
-    first, *below = (_blank_markers(row) for row in (cells.header, *below) if len(row) == len(cells.header))
-    if not is_data(first, below):
-        return cells
-    note = (
-        f"has no header, since line {cells.line} looks like data: if it is one, {advise(path, f'header: {cells.line}')}"
-    )
-    return replace(cells, header=[""] * len(cells.header), line=cells.line - 1, notes=(*cells.notes, note))
-
-
-def _blank_markers(row: list[str]) -> list[str]:
-    """A dump has no header, and a NULL in its first row is no name."""
-    return ["" if cell in (*OF_PROGRAMS, "NA") else cell for cell in row]
-
-
-def _drop_footer(source: Callable[[], Iterable[Row]], count: int) -> Iterator[Row]:
-    held: deque[Row] = deque()
-    for row in source():
-        if count_filled(row[1]):
-            held.append(row)
-        if len(held) > count:
-            yield held.popleft()
-
-
-def quotes_spaces(cells: Cells) -> bool:
-    """Whether the first rows have a cell with spaces around it within its quotes. Such a file means its spaces."""
-    if cells.layout is None:
-        return False
-    with cells.path.open(encoding=cells.layout.encoding) as file:
-        head = file.read(2**20)
-    mark = re.escape(cells.layout.separator)
-    quoted = re.findall(f'(?:^|(?<=[{mark}\n]))"((?:[^"]|"")*+)"', head) if '" ' in head or ' "' in head else []
-    return any(cell != cell.strip(" ") for cell in quoted)

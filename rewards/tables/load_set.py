@@ -46,18 +46,32 @@ class LoadedSet:
 
 
 def load_set(
-    connect: Connect, folder: Path, paths: Sequence[str], name: str, scratch: Path, assumed: Assumption
+    connect: Connect,
+    folder: Path,
+    paths: Sequence[str],
+    name: str,
+    scratch: Path,
+    assumed: Assumption,
+    text: Sequence[str] = (),
 ) -> LoadedSet:
-    """`paths` start at `folder`, which the user calls `name`. Raises FileUnreadable, duckdb.Error and OSError."""
-    return _SetLoader(connect, folder, name_tables(folder, paths, name), scratch, assumed).load()
+    """`paths` start at `folder`, which the user calls `name`. `text`: columns that the caller knows to be texts.
+    Raises FileUnreadable, duckdb.Error and OSError.
+    """
+    return _SetLoader(connect, folder, name_tables(folder, paths, name), scratch, assumed, text).load()
 
 
 class _SetLoader:
     def __init__(
-        self, connect: Connect, folder: Path, files: Sequence[FileName], scratch: Path, assumed: Assumption
+        self,
+        connect: Connect,
+        folder: Path,
+        files: Sequence[FileName],
+        scratch: Path,
+        assumed: Assumption,
+        text: Sequence[str],
     ) -> None:
         self._connect, self._folder, self._files, self._scratch = connect, folder, files, scratch
-        self._assumed = assumed
+        self._assumed, self._text = assumed, text
         self._loaded: dict[FileName, Loaded] = {}
         self._beside: dict[FileName, Conventions] = {}
 
@@ -179,6 +193,7 @@ class _SetLoader:
                     table,
                     Path(own),
                     sheet=file.sheet,
+                    text=self._text,
                     unconverted=text,
                     beside=beside,
                     assumed=self._assumed,
@@ -209,10 +224,6 @@ def _name_kind(note: str) -> str:
 
 
 def _describe_apart(parts: Sequence[Part], wholes: Sequence[Whole]) -> Iterator[str]:
-    for whole in wholes:
-        patterns, columns = {part.file.pattern for part in whole.parts}, [part.columns.keys() for part in whole.parts]
-        if unlike := [part for part in parts if part.file.pattern in patterns and part.columns.keys() not in columns]:
-            yield f"keeps {list_files(unlike)} apart from {list_files(whole.parts)}, because their columns differ"
     united = [{part.file for part in whole.parts} for whole in wholes]
     for group in group_by_columns(part for part in parts if part.unite is not False):
         if not any(all(part.file in files for part in group) for files in united):

@@ -5,6 +5,7 @@ folders say about the rows becomes columns.
 """
 
 import re
+from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import AbstractContextManager
 from dataclasses import dataclass, replace
@@ -17,7 +18,7 @@ from rewards.quoting import quote_name, quote_text
 from rewards.tables.choices import Assumption, OpenChoice
 from rewards.tables.evidence import Part
 from rewards.tables.file_names import YEAR, choose_free
-from rewards.tables.limits import PART_OF
+from rewards.tables.limits import PART_COLUMN, PART_OF, YEAR_COLUMN
 from rewards.tables.markers import is_missing
 from rewards.tables.settings import advise
 from rewards.tables.wholes import Whole
@@ -116,7 +117,9 @@ def _leave_open(whole: Whole, name: str, conditions: Sequence[str], key: Sequenc
         place = " ".join(f"WHEN {condition} THEN {number}" for number, condition in enumerate(conditions))
         rank = f"rank() OVER (PARTITION BY {', '.join(map(quote_name, key))} ORDER BY CASE {place} END"
         groups.insert(0, [f"{rows} QUALIFY {rank} {order}) = 1" for order in ("ASC", "DESC")])
-    setting = advise(Path(whole.parts[0].file.path), "unite: true", "unite: false")
+    forms = [(part.file.series, frozenset(part.columns)) for part in whole.parts]
+    odd = whole.parts[forms.index(Counter(forms[::-1]).most_common()[-1][0])]
+    setting = advise(Path(odd.file.path), "unite: true", "unite: false")
     question = f"whether {list_files(whole.parts)}, which {whole.doubt}, are parts of one table"
     return OpenChoice(
         cause=f"{question}: ask about one, or {setting}",
@@ -156,7 +159,7 @@ def _plan_added(connection: duckdb.DuckDBPyConnection, whole: Whole, taken: set[
     added = [_type_values(name, [own.get(name) for own in partitions]) for name in names]
     are_years = all(map(YEAR.fullmatch, whole.labels))
     if whole.labels and not (are_years and not whole.doubt and _rows_tell_year(connection, whole)):
-        name = choose_free("file_year" if are_years else "file_part", taken | set(map(str.lower, names)))
+        name = choose_free(YEAR_COLUMN if are_years else PART_COLUMN, taken | set(map(str.lower, names)))
         added.append(_type_values(name, [label or None for label in whole.labels]))
     return added
 

@@ -36,11 +36,12 @@ from rewards.tables.settings import TableSettings
 
 READ_MIB = 512
 """Memory of a connection that reads a schema, and of one that loads a table, MiB."""
-READER_VERSION = 10
+READER_VERSION = 11
 """Raise it when rewards/tables reads a file in another way, so that tables are loaded again."""
 TOLD_CHOICES = 10
-KEY_MARK = "/0.9.0"
-"""Ends the content key of tables. Stored runs hold such keys, so it is a constant of their format."""
+KEY_MARK = "/0.10.0"
+"""Ends the content key of tables. Change it when the same files give other tables: begun runs then go on unchecked
+(records/identity.py)."""
 _SET_ENDING = re.compile(f"(?i)(?<=.)({'|'.join(map(re.escape, (*ARCHIVE_SUFFIXES, *TABLE_SUFFIXES)))})$")
 
 FileState = tuple[Stamp, Stamp | None]
@@ -111,7 +112,7 @@ def readable(database: str | Path, *, text: Sequence[str] = (), assumed: Assumpt
     `assumed`: how to read what the files leave open. Raises DatabaseUnreadable.
     """
     if is_table_set(database):
-        return _load_set(os.path.abspath(database), assumed)
+        return _load_set(os.path.abspath(database), tuple(text), assumed)
     path, state = _locate_file(database)
     return _loaded(path, state, tuple(text), assumed) if is_single_table(path) else path
 
@@ -145,10 +146,10 @@ def _loaded(path: str, state: FileState, text: tuple[str, ...], assumed: Assumpt
         raise DatabaseUnreadable(f"{file} cannot be loaded as a table: {_first_line(error)}") from error
 
 
-def _load_set(path: str, assumed: Assumption) -> str:
+def _load_set(path: str, text: tuple[str, ...], assumed: Assumption) -> str:
     """The DuckDB file with all tables of a folder or archive."""
     tables = _locate_tables(path)
-    known = path, tables, ()
+    known = path, tables, text
     if known in _refused:
         raise DatabaseUnreadable(_refused[known])
     paths = [inner for inner, _, _ in tables]
@@ -156,8 +157,8 @@ def _load_set(path: str, assumed: Assumption) -> str:
     is_unpacked = Path(path) not in (folder, folder / paths[0])
     name = _SET_ENDING.sub("", os.path.basename(path))  # a table of several files may be named after it
     try:
-        load = partial(_load_all, folder, paths, name, assumed)
-        loaded = _load_once(Path(path), (_set_key(tables), name, paths[0]), "table_set", load, assumed)
+        load = partial(_load_all, folder, paths, name, text, assumed)
+        loaded = _load_once(Path(path), (_set_key(tables), name, paths[0], text), "table_set", load, assumed)
         _tell_unread(path)
     except FileUnreadable as error:
         # Messages name the user's archive, not the folder into which it was unpacked.
@@ -198,10 +199,12 @@ def _load_once(
     return str(target)
 
 
-def _load_all(folder: Path, paths: Sequence[str], name: str, assumed: Assumption, scratch: Path) -> None:
+def _load_all(
+    folder: Path, paths: Sequence[str], name: str, text: Sequence[str], assumed: Assumption, scratch: Path
+) -> None:
     from rewards.tables.load_set import load_set  # most processes only open databases
 
-    loaded = load_set(partial(_connect, scratch / "loaded"), folder, paths, name, scratch, assumed)
+    loaded = load_set(partial(_connect, scratch / "loaded"), folder, paths, name, scratch, assumed, text)
     _write_findings(scratch, Findings(lines=loaded.lines, dates=loaded.dates, choices=loaded.choices))
 
 

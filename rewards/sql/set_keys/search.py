@@ -16,6 +16,7 @@ from rewards.sql.set_keys.composite import find_composite_keys
 from rewards.sql.set_keys.findings import Finding
 from rewards.sql.set_keys.links import Linker
 from rewards.sql.set_keys.single import find_single_keys
+from rewards.tables.limits import PART_COLUMN, YEAR_COLUMN
 
 MEMORY_MIB, MIB_A_COLUMN = 48, 2
 """DuckDB keeps all that it has read up to its limit, so the limit follows the widest table and not the rows."""
@@ -46,8 +47,16 @@ def _find_keys(connection: duckdb.DuckDBPyConnection, schema: DatabaseSchema) ->
     composite = list(find_composite_keys(columns, linker, single))
     joined = {(key.child, key.parent) for key in composite if not key.objection}
     found = [key for key in single if (key.child, key.parent) not in joined] + composite
+    found = [key for key in found if not _joins_own_part(key, schema)]
     places = {(one.table.name, one.column.name): place for place, one in enumerate(columns)}
     return tuple(_drop_reverses(sorted(found, key=lambda key: places[key.child, key.columns[0][0]])))
+
+
+def _joins_own_part(key: Finding, schema: DatabaseSchema) -> bool:
+    """Whether one of its tables unites the other with further files, and so has all its rows."""
+    tables = [table for table in schema.tables if table.name in (key.child, key.parent)]
+    columns = sorted(({column.name for column in table.columns} for table in tables), key=len)
+    return columns[0] < columns[-1] and columns[-1] - columns[0] <= {PART_COLUMN, YEAR_COLUMN}
 
 
 @contextmanager

@@ -112,6 +112,7 @@ def test_years_are_one_table_and_keep_their_names(write, caplog):
         (["sales/2022.csv", "sales/2023.csv"], "sales", [2022, 2023]),
         (["sales_north.csv", "sales_south.csv"], "sales", ["north", "south"]),
         (["CAvideos.csv", "USvideos.csv"], "videos", ["CA", "US"]),
+        (["sales (1).csv", "sales.csv"], "sales_all", [1, None]),
         (["sales_east_2022.csv", "sales_east_2023.csv", "sales_west_2022.csv"], "sales", None),
     ],
 )
@@ -166,12 +167,6 @@ def test_parts_may_differ_in_order_spelling_types_and_a_column(write, caplog):
 def test_pieces_without_a_header_take_that_of_the_first(write):
     shop = write({"a_1.csv": "id,sex\n1,M\n", "a_2.csv": "2,F\n3,F\n"})
     assert rows(shop, "SELECT id, sex FROM a") == [(1, "M"), (2, "F"), (3, "F")]
-
-
-def test_a_year_with_other_columns_is_named(write, caplog):
-    shop = write(YEARS | {"sales_2025.csv": "region,revenue\nNorth,5\n"})
-    assert set(offered(shop)) == {"sales", "sales_2025"}
-    assert "keeps sales_2025.csv apart from sales_2022.csv" in caplog.text
 
 
 def test_a_dump_without_a_header_keeps_its_first_row(write):
@@ -271,4 +266,4 @@ def test_the_other_files_decide_an_open_date(write):
 
 def test_a_folder_has_the_content_key_that_stored_runs_hold(tmp_path):
     (tmp_path / "a.csv").write_text("id,code\n1,\\N\n")
-    assert DUCKDB.content_key(str(tmp_path)) == "tables-a5295a6262c78510af00bc18fa53d85c/0.9.0"
+    assert DUCKDB.content_key(str(tmp_path)) == "tables-a5295a6262c78510af00bc18fa53d85c/0.10.0"

@@ -46,6 +46,12 @@ def test_sheets_that_may_be_measures_need_the_setting(book, pool):
     assert answer_query(pool, book, TOTAL) == 70
 
 
+def test_sheets_that_only_their_names_tell_apart_give_no_total(book, pool):
+    items = {"Income": ["fees", 70], "Costs": ["rent", 20], "Tax": ["duty", 9]}
+    write_workbook(book, {name: [HEAD, row, [f"other {name}", 1]] for name, row in items.items()})
+    assert "may hold different things" in answer_query(pool, book, TOTAL)
+
+
 def test_different_sheets_are_tables_with_keys(book, pool):
     customers = [["id", "name"], [1, "Alder"], [2, "Birch"]]
     orders = [["id", "customer_id", "amount"], [10, 1, 5], [11, 2, 6], [12, 1, 7]]

@@ -40,6 +40,12 @@ SUMMED = {
     "a subtotal of one group": ("r,k,v\nW,z,9\nW,y,9\nN,a,1\nN,b,2\nN,Total,3\nS,c,5\n", 5, 26),
     "a category": ("age,sex,v\n" + SEXES, 4, 153),
     "beside a firm": ("k,v\nShell,120\nTotal,70\nBP,80\nTotal,270\n", 3, 270),
+    "of a table of numbers": ("id,v\n101,12\n205,8\n,20\n", 2, 20),
+    "subtotals of a long table": (
+        "k,v\n" + "".join(f"a,{n}\nb,1\nday {n} total,{n + 1}\n" for n in range(2000)),
+        4000,
+        2001000,
+    ),
     "of a long table": (f"k,v\n{LONG}Total,21000\n", 7000, 21000),
 }
 DATA = {
@@ -78,3 +84,9 @@ def test_a_row_that_may_be_a_total_or_a_firm_is_not_guessed(ask, text):
     assert "write `footer: 1` or `footer: 0` in t.csv.yaml" in ask(text)
     assert ask(text, "SELECT v FROM t WHERE k = 'Rye'") == 80
     assert ask(text, settings="footer: 1") == [(2, 200)]
+
+
+def test_a_subtotal_that_is_out_of_date_is_not_counted_as_data(ask):
+    text = "r,k,v\nN,a,1\nN,b,2\nN Total,,3\nS,c,5\nS,d,7\nS Total,,40\n"
+    assert "whether the row 'S Total' of t.csv is a total or data" in ask(text)
+    assert ask(text, "SELECT sum(v) FROM t WHERE r = 'N'") == 3

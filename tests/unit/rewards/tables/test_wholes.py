@@ -81,6 +81,32 @@ PARTS = {
         {"sales_1.csv": orders(ORDERS[:9]), "sales_2.csv": orders(ORDERS[9:]), "sales_combined.csv": orders(ORDERS)},
         390,
     ),
+    "a region with one more column": (
+        {
+            "sales_east.csv": orders(ORDERS[:5]),
+            "sales_north.csv": orders(ORDERS[5:9]),
+            "sales_south.csv": table("order_id,day,town,amount,clerk", [(*row, "Ann") for row in ORDERS[9:]]),
+        },
+        390,
+    ),
+    "months beside the sums of their year": (
+        {
+            f"sales_{label}.csv": f"shop,amount\nAyr,{n}\nRye,{2 * n}\n"
+            for label, n in (("Jan", 1), ("Feb", 3), (2024, 4))
+        },
+        12,
+    ),
+    "the same bills in another year": (
+        {f"sales_{year}.csv": orders((n, f"{year}-03-0{n}", "Ayr", 7 * n) for n in (1, 2, 3)) for year in (2021, 2022)},
+        84,
+    ),
+    "numbered files that gain a column": (
+        {
+            "sales_1.csv": orders(ORDERS[:9]),
+            "sales_2.csv": table("order_id,day,town,amount,clerk", [(*row, "Ann") for row in ORDERS[9:]]),
+        },
+        390,
+    ),
     "a backup of one part": (
         {"sales_1.csv": orders(ORDERS[:9]), "sales_2.csv": orders(ORDERS[9:]), "sales_2_old.csv": orders(ORDERS[9:])},
         390,
@@ -150,11 +176,12 @@ def test_a_total_over_files_that_may_be_no_parts_is_refused(write, shop, kind):
     assert ask(TOTAL.format(first[:-4])) == first_total
 
 
-def test_only_results_that_combine_the_files_are_refused(write):
+def test_only_results_that_combine_the_files_are_refused(write, shop):
     ask = write(OPEN["a budget"][0])
     assert ask("SELECT sum(amount) FROM sales WHERE file_part = 'budget'") == 100
     assert ask("SELECT file_part, sum(amount) FROM sales GROUP BY 1 ORDER BY 1") == [("actual", 90), ("budget", 100)]
     assert ask("SELECT count(DISTINCT day) FROM sales") == 4
+    assert not [key for key in read_keys(str(shop), dialect_named("duckdb")) if "sales" in (key.child, key.parent)]
     assert "unite" in ask("SELECT day, sum(amount) FROM sales GROUP BY day")
 
 
@@ -174,6 +201,17 @@ def test_the_setting_of_one_file_unites_all(write, shop, kind, total):
 def test_the_setting_keeps_a_file_apart(write, shop):
     ask = write(PARTS["ids that begin again each year"][0] | {"sales_2023.csv.yaml": "unite: false"})
     assert (list_offered(shop), ask(TOTAL.format("sales"))) == ({"sales", "sales_2023"}, 18)
+
+
+def test_a_year_with_other_columns_is_not_left_out_of_a_total(write):
+    ask = write(PARTS["ids that begin again each year"][0] | {"sales_2024.csv": "region,revenue\nNorth,5\n"})
+    assert "`unite: false` in sales_2024.csv.yaml" in ask(TOTAL.format("sales"))
+    assert write({"sales_2024.csv.yaml": "unite: false"})(TOTAL.format("sales")) == 36
+
+
+def test_a_series_includes_its_unnumbered_file(write):
+    ask = write({"sales.csv": daily(1), "sales_2.csv": daily(2, month=4), "sales_3.csv": daily(4, month=5)})
+    assert ask(TOTAL.format("sales_all")) == 70
 
 
 def test_the_years_of_each_measure_are_a_table(write):
