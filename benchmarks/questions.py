@@ -25,6 +25,7 @@ from rollout.tasks.builder import note_databases
 from rollout.tasks.check import check_agreement
 from rollout.tasks.demo import load_demo
 from rollout.tasks.jsonl import read_split
+from rollout.tasks.open_golds import refuse_open_golds
 from rollout.tasks.own_databases import find_script_fault
 from rollout.tasks.published import GOLD_KEYS, ambiguous_keys, read_entries
 from rollout.tasks.records import read_json_list
@@ -117,6 +118,7 @@ def load_jsonl(
         raise BenchmarkError(f"{file}: question {other} has no gold query: measure it with `quorum bench agent`")
     _check_databases(loaded.tasks, files[0])
     note_databases(loaded.tasks)
+    refuse_open_golds(loaded.tasks[:limit], budget or BudgetConfig())
     check_agreement(loaded.tasks[:limit], budget or BudgetConfig())
     names = [task.id for task in loaded.tasks]
     places = range(len(names))

@@ -6,7 +6,7 @@ not paths, so a model or database may be moved.
 """
 
 import json
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import asdict, dataclass, replace
 from pathlib import Path
 from typing import Any
@@ -22,6 +22,8 @@ from conf.schema.stages import SFT_IRRELEVANT
 from records.digests import SplitDigest, digest_of, files_digest, split_digest, weights_digest
 from records.files import RecordsDamaged
 from records.project_paths import make_relative
+from rewards.carriers import SqlTask
+from rewards.sql.files import is_single_table, is_table_set
 from rollout.prompt.tokenizer import tokenizer_files
 from rollout.tasks import TaskSet
 
@@ -35,6 +37,7 @@ SFT_FACTS = (SFT_TOKENIZER, SFT_WEIGHTS)
 MODEL_CONFIG = "the model's config.json"
 MODEL_WEIGHTS = "the model's weights"
 TRACES = "the traces to imitate"
+TABLE_READING = "the rules by which table files are read"
 
 
 @dataclass(frozen=True, slots=True)
@@ -102,7 +105,23 @@ def identity_of(config: TrainConfig, tasks: TaskSet, model: Path | None) -> Iden
             facts |= _split_facts("SFT", split_digest(tasks.sft))
         traces = [[name, trace.reasoning, trace.sql] for name, trace in sorted(tasks.traces.items())]
         facts[TRACES] = _digest_fact(digest_of(traces), f"{len(traces)} traces", DATA_REMEDY)
-    return Identity(facts=facts)
+    return Identity(facts=facts | _table_facts((*tasks.sft, *tasks.train, *tasks.heldout)))
+
+
+def _table_facts(tasks: Sequence[SqlTask]) -> dict[str, Fact]:
+    databases = {database for task in tasks if task.dialect == "duckdb" for database in task.databases}
+    if not any(is_single_table(database) or is_table_set(database) for database in databases):
+        return {}
+    from rewards.sql.duckdb.files import KEY_MARK  # it imports DuckDB
+
+    return {TABLE_READING: Fact(KEY_MARK, KEY_MARK, DATA_REMEDY)}
+
+
+def reads_tables_anew(saved: Facts, now: Facts) -> bool:
+    """Whether a run has table files, and began under other rules for them. Its DATA_FACTS then prove nothing."""
+    return TABLE_READING in now and (
+        TABLE_READING not in saved or saved[TABLE_READING].value != now[TABLE_READING].value
+    )
 
 
 def sft_facts(policy: Path) -> dict[str, Fact]:
@@ -164,7 +183,8 @@ def differences(saved: Facts, now: Facts) -> list[str]:
     """One sentence for each fact that differs: the old value, the new value, and what to do. Facts that only one side
     has are skipped.
     """
-    changed = [name for name in saved.keys() & now.keys() if saved[name].value != now[name].value]
+    unchecked = {TABLE_READING, *DATA_FACTS} if reads_tables_anew(saved, now) else set()
+    changed = [name for name in (saved.keys() & now.keys()) - unchecked if saved[name].value != now[name].value]
     # Other tasks have other contents and databases too: once is enough.
     others = [split for split in _SPLITS if name_ids(split) in changed]
     implied = {name for split in others for name in (name_contents(split), name_databases(split))}

@@ -4,6 +4,7 @@ The size is that of the stored data, not the work of a query: a join that multip
 database of any size.
 """
 
+import time
 from datetime import UTC, datetime
 from operator import attrgetter
 from typing import ClassVar
@@ -13,6 +14,7 @@ from rewards.sql.dialect import dialect_named
 from rewards.sql.files import engine_of, on_server
 from rewards.sql.growth import DEFAULT, MIB_PER_S, fit_memory_mib, grow_budget, measure_file_mib
 from rewards.sql.processes.dispatch import CPU_AGAIN
+from rewards.sql.query import LocalBudget
 
 LEAST_S = {"sqlite": 1.0}
 """The time limit on an empty database. Most wrong candidates that reach it are joins without a condition."""
@@ -35,7 +37,7 @@ _LIMITS = {
 _MEMORY = {"sqlite": "sqlite.heap_mib", "duckdb": "duckdb.memory_mib", "postgres": "postgres.memory_mib"}
 
 
-class TimeLimit(BudgetConfig):
+class TimeLimit(LocalBudget):
     """The budget of a question that somebody waits for.
 
     Its short time ends a join that multiplies rows. A query that is slow for another reason, such as long texts, gets a
@@ -98,6 +100,7 @@ def answering_budget(trained: BudgetConfig, database: str, dialect: str, timeout
     own = {
         "trained": trained if has_second_try else None,
         "clock": datetime.now(UTC).replace(tzinfo=None).isoformat(" ", "milliseconds"),
+        "utc_offset_s": 0 if on_server(database) else time.localtime().tm_gmtoff,  # a server has its own zone
         "follows_size": False,
         "cpu_s": seconds,
         # A busy machine or a slow disk must not make a lost process of a query that is within its limit.

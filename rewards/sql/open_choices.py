@@ -122,7 +122,8 @@ class ChoiceTest:
     def _list_text_choices(self, sql: str) -> Iterator[OpenChoice]:
         for table, column in self._list_named(sql):
             if (table.name, column.name) not in self._text_choices:
-                self._text_choices[table.name, column.name] = list(list_text_choices(table, column, self._probe))
+                found = list_text_choices(table, column, self._probe, is_table_file=self._is_table_file)
+                self._text_choices[table.name, column.name] = list(found)
             yield from self._text_choices[table.name, column.name]
 
     def _list_named(self, sql: str) -> Iterator[tuple[Table, Column]]:

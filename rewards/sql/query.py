@@ -1,5 +1,6 @@
 """A statement for one database, as an executor receives it, and the errors of its text."""
 
+import re
 from dataclasses import dataclass
 from typing import Literal, NamedTuple
 
@@ -7,6 +8,17 @@ from conf.schema.reward import BudgetConfig
 from rewards.carriers import Execution
 from rewards.sql.processes.child import STREAMED
 from rewards.sql.results import SpooledRows
+
+_COUNTS_HOURS = re.compile(
+    r"(?i)(?:[0-9]'? *|interval *)(?:hour|minute)|'%s'|\b(?:unixepoch|unix_timestamp|epoch\w*) *\(|\bepoch +from"
+)
+
+
+class LocalBudget(BudgetConfig):
+    """The budget of queries whose days are those of a user."""
+
+    utc_offset_s: int = 0
+    """Of the user's time zone."""
 
 
 class ParseFailure(Exception):
@@ -57,6 +69,20 @@ class Query:
     def max_rows(self) -> int:
         """The limit of rows in a request to an executor process."""
         return self.budget.rows if self.spool is None else STREAMED
+
+    @property
+    def utc_offset_s(self) -> int:
+        """What the query's clock is ahead of UTC. Sandboxes know no zone, so the user's wall clock stands in for UTC.
+        A query that counts hours or seconds needs the true moment, and keeps it.
+        """
+        if not isinstance(self.budget, LocalBudget) or not self.budget.utc_offset_s:
+            return 0
+        return 0 if _COUNTS_HOURS.search(self.sql) else self.budget.utc_offset_s
+
+    @property
+    def clock_ms(self) -> int:
+        """What the query sees as now, in milliseconds since 1970."""
+        return self.budget.clock_ms + 1000 * self.utc_offset_s
 
     def refusal(self) -> Execution | None:
         """The execution of a query that is refused without an executor; None when it can run."""

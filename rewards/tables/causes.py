@@ -22,3 +22,10 @@ def describe_century(file: Path | None, column: str, year: int) -> str:
     settings = (f"century: {first}" for first in (EARLY_CENTURY, USUAL_CENTURY))
     remedy = f"{advise(file, *settings)}, the earliest year that is meant" if file else "store them as dates"
     return f"the century in column {column!r}, where the year {year} may be {1900 + year} or {2000 + year}: {remedy}"
+
+
+def describe_remark(file: Path | None, column: str, remark: str) -> str:
+    remedy = (
+        f"write it as a number, or if it is none, {advise(file, f'missing: [{remark!r}]')}" if file else "correct it"
+    )
+    return f"cells such as {remark!r} among the numbers of column {column!r}: {remedy}"

@@ -29,6 +29,8 @@ class Assumption:
     currency: str = ""
     rate: float = 1.0
     """For amounts in texts: those that are not in `currency` count so many times."""
+    unread: int = 0
+    """What a text such as "about 5" counts among amounts, if that is not 0."""
     stand_ins: tuple[tuple[str, str], ...] = ()
     """Tables, each with the SELECT that takes its place. That reads the table itself as `main.NAME`."""
 

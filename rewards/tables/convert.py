@@ -5,7 +5,7 @@ are examined. So the types are always those that the whole file gives.
 """
 
 from collections.abc import Callable, Iterator, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from itertools import groupby
 
 import duckdb
@@ -14,6 +14,7 @@ from rewards.quoting import quote_text
 from rewards.tables.choices import OpenChoice
 from rewards.tables.columns import Profile, Reading, Seen
 from rewards.tables.forms import DRESSED, FORMS, MISSING, NO_FORM, QUICK, SLOT, STORED
+from rewards.tables.header import HEAD_ROWS, is_unit_row
 from rewards.tables.zones import find_zone_choice
 
 SAMPLE_ROWS = 2048
@@ -55,6 +56,24 @@ def convert_table(
     decide: Callable[[Sequence[Profile]], list[Reading]],
 ) -> Converted:
     """Creates `table`, a quoted name. Raises duckdb.Error where the scan fails."""
+    first, *below = connection.execute(f"FROM {source.scan} LIMIT {HEAD_ROWS}").fetchall() or [()]
+    units = [cell or "" for cell in first]
+    if not any(source.header) or not is_unit_row(
+        units, [[(cell or "").rstrip(STORED) for cell in row] for row in below]
+    ):
+        return _convert_rows(connection, table, source, decide)
+    converted = _convert_rows(connection, table, replace(source, scan=f"(FROM {source.scan} OFFSET 1)"), decide)
+    name, unit = next((name, unit) for name, unit in zip(source.names, units, strict=True) if unit.strip())
+    note = f"has a row of units such as {unit!r} below its header, which was left out"
+    return replace(converted, notes=converted.notes | {name: "; it ".join(filter(None, (note, converted.notes[name])))})
+
+
+def _convert_rows(
+    connection: duckdb.DuckDBPyConnection,
+    table: str,
+    source: Source,
+    decide: Callable[[Sequence[Profile]], list[Reading]],
+) -> Converted:
     profiles = [Profile(name=name) for name in source.names]
     _examine(connection, source, dict(enumerate(profiles)), SAMPLE_ROWS)
     try:

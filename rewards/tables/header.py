@@ -82,6 +82,18 @@ def is_data(first: Sequence[str], below: Sequence[Sequence[str]]) -> bool:
     return bool(fits) and all(fits) and (len(fits) == len(typed) or bool(first[0]))
 
 
+def is_unit_row(first: Sequence[str], below: Sequence[Sequence[str]]) -> bool:
+    """Whether the row below a header only continues it: it has no digit, and fills only columns of numbers or dates.
+
+    >>> is_unit_row(["", "kg"], [["Rex", "8"]]), is_unit_row(["Ace", "unknown"], [["Rex", "8"]])
+    (True, False)
+    """
+    kinds = [{_kind(row[place]) for row in below} - {""} for place in range(len(first))]
+    filled = [own for cell, own in zip(first, kinds, strict=True) if cell.strip()]
+    has_digit = any(letter.isdigit() for letter in re.sub("(?<=m)[23²³]", "", " ".join(first)))
+    return 0 < len(filled) < len(first) and not has_digit and all(own and "text" not in own for own in filled)
+
+
 def _kind(cell: str) -> str:
     cell = cell.strip()
     if _PERIOD.fullmatch(cell):

@@ -45,6 +45,8 @@ class Notation:
     """The same with a decimal comma, if nothing decides against it."""
     rates: tuple[tuple[str, float], ...] = ()
     """For testing whether a result depends on exchange rates: a factor for each of `units`."""
+    unread: int = 0
+    """For testing whether it depends on the remarks with a digit: what each of them counts."""
 
     @property
     def characters(self) -> str:

@@ -106,6 +106,8 @@ class ColumnProfile:
             own = currencies.get(assumed.currency, [])
             rates = tuple((unit, 1.0 if unit in own else assumed.rate) for unit in notation.units)
             notation = replace(notation, rates=rates)
+        if notation and assumed.unread:
+            notation = replace(notation, unread=assumed.unread)
         return replace(self, date_form=form, notation=notation)
 
 

@@ -56,4 +56,4 @@ def build_answerer(carried: Carried, sampler: Sampler, lookup: Lookup, executors
 
 def _budget_at_run_clock(trained: BudgetConfig, task: SqlTask) -> BudgetConfig:
     budget = answering_budget(trained, task.databases[0], task.dialect)
-    return budget.model_copy(update={"clock": trained.clock})
+    return budget.model_copy(update={"clock": trained.clock, "utc_offset_s": 0})

@@ -27,6 +27,7 @@ from records.identity import (
     differences,
     parse_identity,
     read_identity,
+    reads_tables_anew,
     setting_fact,
 )
 from records.run_folder import has_rows
@@ -53,9 +54,13 @@ class Saved:
     outdated: bool
     """Whether its digests of the data are missing, or were made under other rules."""
 
-    def report_unchecked(self) -> None:
+    def is_read_anew(self, now: Facts) -> bool:
+        """Whether the same files may give other data today."""
+        return self.outdated or reads_tables_anew(self.facts, now)
+
+    def report_unchecked(self, now: Facts) -> None:
         """Says what the checks could not cover."""
-        if not self.outdated:
+        if not self.is_read_anew(now):
             return
         if self.whole:
             cause = "read its data under other rules, so it could not be checked that they are the same"

@@ -87,7 +87,7 @@ def _check_resumed(
         return ()
     report("resumed", f"run {config.run.name}", f"resuming after step {resumed.state.step}")
     has_same_tasks = restore(deepcopy(data.stream), resumed)  # on a copy, since each training restores its own
-    is_outdated = before is not None and before.outdated
+    is_outdated = before is not None and before.is_read_anew(identity.facts)
     if not has_same_tasks and not is_outdated:
         why = f"the check of the data leaves out other training questions than before step {resumed.state.step}"
         report("settings_changed", "questions", f"{why}: the run goes on over the {len(data.stream):,} that it keeps")

@@ -37,6 +37,7 @@ from rollout.prompt.tokenizer import load_tokenizer, open_tokenizer
 from rollout.replayed_lengths import read_lengths
 from rollout.tasks import DataError, TaskSet, load_tasks
 from rollout.tasks.check import check_agreement
+from rollout.tasks.open_golds import refuse_open_golds
 from rollout.weights.transport import choose_transport
 from trainer.checks.model_check import check_policy
 from trainer.checks.notice_watch import warn_of_random_base
@@ -106,7 +107,7 @@ def load_inputs(config: TrainConfig, before: Saved | None) -> Inputs:
     pinned = commit | select_inherited(inherited) | name_sample(sample)
     if before is not None:
         before.check(_add_facts(identity, pinned).facts, config.learner)
-        before.report_unchecked()
+        before.report_unchecked(identity.facts)
         pinned |= find_trained_questions(config, tasks, saved, identity.facts)
     identity = _add_facts(identity, pinned)
     policy = policy and _for_workers(config, policy)
@@ -160,6 +161,9 @@ def check_inputs(config: TrainConfig, inputs: Inputs, console: RunConsole, *, sf
             "sft.evaluate=true measures the policy on held-out questions and there are none: name a held-out file, set "
             "data.heldout_databases=N, or set sft.evaluate=false"
         )
+    if not inputs.is_resumed:  # a begun run goes on without these questions
+        tasks = inputs.tasks
+        refuse_open_golds((*tasks.sft, *tasks.train, *tasks.heldout), config.reward.execution.budget)
     check_known_answers(config, inputs.tasks)
     if not sft_alone and (warning := describe_float32_rate(config.learner)):
         logger.warning(warning)

@@ -44,7 +44,7 @@ class DatedModel(AskedModel):
     """Its candidates see the day of the questions. In a later year, "this year" finds nothing and loses the vote."""
 
     def budget(self, task: SqlTask) -> BudgetConfig:
-        return super().budget(task).model_copy(update={"clock": BUDGET.clock})
+        return super().budget(task).model_copy(update={"clock": BUDGET.clock, "utc_offset_s": 0})
 
 
 class Contestant:

@@ -53,7 +53,7 @@ class DuckdbEngine:
             timed, draws = _CLOCK.search(text) is not None, _CHANCE.search(text) is not None
         except DatabaseUnreadable:  # the child finds out why
             timed = draws = True
-        clock_ms = limits.clock_ms if timed else None
+        clock_ms = query.clock_ms if timed else None
         cpu_s = cpu_budgets * limits.cpu_s
         return file, query.sql, query.max_rows, limits.bytes, cpu_s, clock_ms, draws, limits.keeps_months
 

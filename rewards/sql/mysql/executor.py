@@ -38,7 +38,7 @@ class MysqlEngine:
 
     def request(self, query: Query, file: str, *, cpu_budgets: float = 1) -> Request:
         limits = query.budget
-        return file, query.sql, query.max_rows, limits.bytes, cpu_budgets * limits.cpu_s, limits.clock_ms
+        return file, query.sql, query.max_rows, limits.bytes, cpu_budgets * limits.cpu_s, query.clock_ms
 
 
 def mysql_executor(size: int) -> ProcessExecutor:

@@ -37,7 +37,7 @@ class PostgresEngine:
         limits = query.budget
         return (
             *(file, query.sql, query.max_rows, limits.bytes, cpu_budgets * limits.cpu_s),
-            *(limits.postgres.cost, limits.clock_ms, limits.keeps_months),
+            *(limits.postgres.cost, query.clock_ms, limits.keeps_months),
         )
 
 

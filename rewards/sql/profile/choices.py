@@ -7,13 +7,13 @@ from rewards.sql.probe import Probe
 from rewards.sql.profile.sample import TEXT_TYPE
 from rewards.sql.profile.tables import find_settings_owner, profile_column
 from rewards.sql.schema import Column, Table
-from rewards.tables.causes import describe_century, describe_mark, describe_order
-from rewards.tables.choices import RATES, Assumption, OpenChoice
+from rewards.tables.causes import describe_century, describe_mark, describe_order, describe_remark
+from rewards.tables.choices import RATES, UNKNOWN_AMOUNT, Assumption, OpenChoice
 from rewards.tables.currencies import describe_currencies, group_currencies
 from rewards.tables.dates import EARLY_CENTURY
 
 
-def list_text_choices(table: Table, column: Column, probe: Probe) -> Iterator[OpenChoice]:
+def list_text_choices(table: Table, column: Column, probe: Probe, *, is_table_file: bool) -> Iterator[OpenChoice]:
     """Raises DatabaseUnreadable."""
     if probe.dialect.name != "sqlite" and not TEXT_TYPE.match(column.type):
         return
@@ -33,3 +33,7 @@ def list_text_choices(table: Table, column: Column, probe: Probe) -> Iterator[Op
     if notation and len(currencies := group_currencies(notation.units)) > 1:
         groups = tuple(tuple(Assumption(currency=name, rate=rate) for rate in RATES) for name in currencies)
         yield choice(cause=describe_currencies(column.name, list(currencies)), groups=groups)
+    remark = next((text for text in profile.unread if any(map(str.isdigit, text))), None)
+    if notation and remark and is_table_file:  # only there can a setting say that it is no amount
+        alternatives = Assumption(unread=UNKNOWN_AMOUNT), Assumption(unread=-UNKNOWN_AMOUNT)
+        yield choice(cause=describe_remark(locate(), column.name, remark), alternatives=alternatives)

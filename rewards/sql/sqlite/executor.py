@@ -33,7 +33,7 @@ class SqliteEngine:
         limits, own = query.budget, query.budget.sqlite
         return (
             *(file, query.sql, own.vm_steps, query.max_rows, limits.bytes, own.value_bytes),
-            *(cpu_budgets * limits.cpu_s, query.text_errors, query.reverse_unordered, limits.clock_ms),
+            *(cpu_budgets * limits.cpu_s, query.text_errors, query.reverse_unordered, query.clock_ms),
         )
 
 

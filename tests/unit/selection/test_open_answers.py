@@ -1,5 +1,10 @@
 """No way to an answer gives a result that depends on what the data leave open."""
 
+import sqlite3
+import time
+from contextlib import closing
+from dataclasses import replace
+from datetime import datetime
 from types import SimpleNamespace
 
 import pytest
@@ -12,6 +17,8 @@ from rewards.sql.executor import ExecutorPool
 from rewards.sql.open_choices import ChoiceTest
 from rewards.sql.probe import Probe
 from rewards.sql.query import Query
+from rollout.tasks.carriers import DataError
+from rollout.tasks.open_golds import refuse_open_golds
 from selection.answer import OpenAnswer
 from selection.carried import Carried
 from selection.lookup import KnownQuestion, Lookup
@@ -52,6 +59,36 @@ def test_a_format_that_a_model_has_guessed_decides_nothing(task, pool):
     test = ChoiceTest(Probe(query=query, executors=pool))
     assert test.find_refusal(sql) is None
     assert "order of day and month" in test.find_refusal(sql, may_guess=True).error
+
+
+def test_such_a_gold_query_stops_a_run_before_it_starts(task):
+    refuse_open_golds([replace(task, gold_sqls=(ALL,))], BudgetConfig())
+    with pytest.raises(DataError, match="in April.*`dates: dmy` or `dates: mdy`"):
+        refuse_open_golds([replace(task, gold_sqls=(APRIL,))], BudgetConfig())
+
+
+@pytest.fixture(params=["EAST-14", "WEST+12"])
+def far_zone(request, monkeypatch):
+    """At any time, one of the two has another day than UTC."""
+    with monkeypatch.context() as patched:
+        patched.setenv("TZ", request.param)
+        time.tzset()
+        yield
+    time.tzset()
+
+
+def test_today_is_the_day_of_the_user(task, pool, tmp_path, far_zone):
+    def ask(sql, task):
+        return str(choose(write(sql), task=task, executors=pool, repair=True).execution.rows[0][0])
+
+    with closing(sqlite3.connect(tmp_path / "log.sqlite")) as database, database:
+        database.execute(f"CREATE TABLE log AS SELECT {int(time.time())} AS created")
+    log = replace(task, question="When?", databases=(str(tmp_path / "log.sqlite"),), dialect="sqlite")
+    days = {str(datetime.now().date())}
+    answers = {ask("SELECT current_date", task), ask("SELECT date('now')", log)}
+    answers.add(ask("SELECT date(created, 'unixepoch') FROM log", log))
+    assert answers <= days | {str(datetime.now().date())}
+    assert ask("SELECT count(*) FROM log WHERE abs(created - strftime('%s', 'now')) < 3600", log) == "1"
 
 
 def test_a_stray_candidate_refuses_nothing(task, pool):

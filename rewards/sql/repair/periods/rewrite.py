@@ -48,7 +48,7 @@ def find_asked_period(probe: Probe) -> AskedPeriod | None:
 
 
 def _read_today(probe: Probe) -> date:
-    return datetime.fromtimestamp(probe.query.budget.clock_ms / 1000, UTC).date()
+    return datetime.fromtimestamp(probe.query.clock_ms / 1000, UTC).date()
 
 
 def _has_calendar_word(text: str) -> bool:

@@ -44,8 +44,8 @@ _PADDED = dict.fromkeys(("%m", "%d", "%H", "%I"), 2)
 _MONTH_NAMES = "".join(month[:3] for month in MONTHS)
 
 
-def write_date(column: str, profile: ColumnProfile, engine: str, *, with_time: bool) -> str:
-    """Returns the date of a column that has a `date_form`. On SQLite it is an ISO text.
+def write_date(column: str, profile: ColumnProfile, engine: str, *, with_time: bool, utc_offset_s: int = 0) -> str:
+    """Returns the date of a column that has a `date_form`. On SQLite it is an ISO text. Unix time gets the offset.
 
     >>> form = DateForm(storage="formatted", formats=("%d.%m.%Y",))
     >>> write_date("day", ColumnProfile(kind="date", date_form=form, is_text=True), "duckdb", with_time=False)
@@ -55,7 +55,7 @@ def write_date(column: str, profile: ColumnProfile, engine: str, *, with_time: b
     assert form is not None
     cell = f"trim({column})" if profile.has_padding else column
     if form.storage in ("unix", "excel"):
-        moment = _read_unix(cell, form, engine, is_text=profile.is_text)
+        moment = _read_unix(cell, form, engine, utc_offset_s, is_text=profile.is_text)
     elif engine == "sqlite":
         moment = _read_sqlite(cell, form, with_time=with_time)
         return f"datetime({moment})" if with_time else f"date({moment})"
@@ -92,7 +92,7 @@ def _is_date_reader(node: exp.Expr) -> bool:
     return name in ("try_strptime", "to_timestamp", "str_to_date")
 
 
-def _read_unix(cell: str, form: DateForm, engine: str, *, is_text: bool) -> str:
+def _read_unix(cell: str, form: DateForm, engine: str, utc_offset_s: int, *, is_text: bool) -> str:
     if is_text:
         casts = {
             "duckdb": "TRY_CAST({} AS DOUBLE)",
@@ -102,7 +102,10 @@ def _read_unix(cell: str, form: DateForm, engine: str, *, is_text: bool) -> str:
     cell = f"nullif({cell}, 0)"
     if form.storage == "excel":
         cell = f"round(({cell} - {EXCEL_EPOCH}) * 86400.0)"
-    return _FROM_UNIX[engine].format(cell if form.ticks_per_s == 1 else f"{cell} / {form.ticks_per_s}")
+    seconds = cell if form.ticks_per_s == 1 else f"{cell} / {form.ticks_per_s}"
+    if form.storage == "unix" and utc_offset_s:
+        seconds = f"{seconds} {utc_offset_s:+}"
+    return _FROM_UNIX[engine].format(seconds)
 
 
 def _read_formats(cell: str, form: DateForm, read: Callable[[str, Sequence[str]], str]) -> str:

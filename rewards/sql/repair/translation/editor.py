@@ -1,6 +1,7 @@
 """The text of one query beside its syntax tree. Rules replace parts of the text, and the rest stays as written."""
 
 from collections.abc import Iterator
+from dataclasses import replace
 from datetime import UTC, datetime
 from functools import cached_property
 
@@ -46,7 +47,9 @@ class Editor:
         self.engine = ENGINES[catalog.dialect.name]
         self.execution = execution
         self.question = probe.question
-        self.now = datetime.fromtimestamp(probe.query.budget.clock_ms / 1000, UTC)
+        query = replace(probe.query, sql=sql)
+        self.now = datetime.fromtimestamp(query.clock_ms / 1000, UTC)
+        self.utc_offset_s = query.utc_offset_s
         self.failed = execution.error_kind in FAULTS
         self._text = Text(sql=sql, dialect=catalog.dialect.name)
         self._catalog, self._probe = catalog, probe

@@ -73,7 +73,9 @@ class Engine:
             factors.append(f"CASE {' '.join(rates)} ELSE 1 END")
         number = factors[0] if len(factors) == 1 else f"({' * '.join(factors)})"
         if notation.has_remarks:
-            return f"CASE WHEN {self.has_only(cell, notation.characters)} THEN {number} END"
+            number = f"CASE WHEN {self.has_only(cell, notation.characters)} THEN {number} END"
+        if notation.unread:  # only table files are tested, and they run on DuckDB
+            return rf"coalesce({number}, CASE WHEN regexp_matches({cell}, '\pN') THEN {notation.unread} END)"
         return number
 
 

@@ -4,6 +4,7 @@ A query that knows the stored form stays as it is, such as one with LIKE '%March
 """
 
 import re
+from datetime import timedelta, timezone
 
 from sqlglot import exp
 
@@ -129,7 +130,12 @@ def _needs_date(column: exp.Column, profile: ColumnProfile, editor: Editor) -> b
     assert form is not None
     carriers = _list_carriers(column)
     if _find_unixepoch(carriers[-1]):
-        return form.storage != "unix" or form.ticks_per_s > 1 or editor.dialect.name != "sqlite"
+        return (
+            form.storage != "unix"
+            or form.ticks_per_s > 1
+            or editor.dialect.name != "sqlite"
+            or editor.utc_offset_s != 0
+        )
     if any(map(is_taken_for_date, carriers)):
         return True
     if profile.kind != "date":  # a number such as a revenue, which only a whole date shows to be meant as one
@@ -191,9 +197,10 @@ def _convert(place: exp.Expr, column: exp.Column, profile: ColumnProfile, editor
     if form is None or span is None or source is None:
         return
     name = editor.written(source)
-    date = write_date(name, profile, editor.dialect.name, with_time=form.has_time and not _needs_only_day(place))
+    with_time = form.has_time and not _needs_only_day(place)
+    date = write_date(name, profile, editor.dialect.name, with_time=with_time, utc_offset_s=editor.utc_offset_s)
     cells, example = ("texts", repr(profile.example)) if profile.is_text else ("numbers", profile.example)
-    meaning = "Unix time, in UTC" if form.storage == "unix" else "dates"
+    meaning = f"Unix time, in {timezone(timedelta(seconds=editor.utc_offset_s))}" if form.storage == "unix" else "dates"
     editor.replace(span, date, f"read the {cells} of {name}, such as {example}, as {meaning}")
     editor.mark_date(place)
     if modifier := _find_unixepoch(_list_carriers(place)[-1]):

@@ -1,8 +1,7 @@
-"""Says where an answer calculates or sorts with texts that were not read, or with dates whose order is a guess."""
+"""Says where an answer calculates or sorts with texts that were not read."""
 
 import re
 from collections.abc import Iterator
-from pathlib import Path
 from typing import Literal
 
 from sqlglot import exp
@@ -25,12 +24,9 @@ from rewards.sql.repair.translation.trees import (
     list_compared,
     name_type,
 )
-from rewards.tables.folders import TABLE_SUFFIXES
-from rewards.tables.settings import advise
 
 Use = Literal["number", "date", "order"]
 
-_FIRST = {"dmy": "day", "mdy": "month", "ymd": "year"}
 _READ_BY_ENGINES = re.compile(r"[0-9]{2}:[0-9:.]+|24[0-9]{5}(?:\.[0-9]+)?|[0-9]{4}-[0-9]{2}")
 """A time of day, a Julian day, and a month, which compares rightly with ISO dates."""
 
@@ -39,7 +35,7 @@ def describe_unread(sql: str, plain_sql: str, probe: Probe) -> tuple[str, ...]:
     """Returns a sentence for each such column. `plain_sql` is `sql` before its translation. Raises
     DatabaseUnreadable.
     """
-    sentences = {name: _describe_reading(name, profile, probe) for name, profile, _ in _list_uses(plain_sql, probe)}
+    sentences = {name: _describe_reading(name, profile) for name, profile, _ in _list_uses(plain_sql, probe)}
     for name, profile, use in _list_uses(sql, probe):
         if meant := _find_misreading(profile, use):
             cells = f"texts such as {profile.example!r}" if profile.is_text else f"numbers such as {profile.example}"
@@ -93,14 +89,7 @@ def _find_misreading(profile: ColumnProfile, use: Use) -> str:
     return "" if profile.kind == "identifier" else profile.resembles
 
 
-def _describe_reading(name: str, profile: ColumnProfile, probe: Probe) -> str:
-    form, database = profile.date_form, probe.query.database
-    if form and form.is_ambiguous:
-        guess = f"{profile.example!r} was read with the {_FIRST[form.order]} first"
-        sentence = f"the order of day and month in {name} is ambiguous: {guess}"
-        if database.lower().endswith(TABLE_SUFFIXES):
-            return f"{sentence}; to decide it, {advise(Path(database), 'dates: dmy', 'dates: mdy')}"
-        return sentence
+def _describe_reading(name: str, profile: ColumnProfile) -> str:
     if profile.unread and profile.kind != "identifier":
         meant = "dates" if profile.kind == "date" else "numbers"
         return f"{name} also holds texts such as {profile.unread[0]!r}, which were not read as {meant}"

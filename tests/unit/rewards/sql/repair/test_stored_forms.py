@@ -10,6 +10,7 @@ from operate.ask.meaning import describe_query
 from rewards.answers.amounts import read_amount
 from rewards.sql.executor import ExecutorPool
 from rewards.sql.files import engine_of
+from rewards.sql.open_choices import ChoiceTest
 from rewards.sql.probe import Probe
 from rewards.sql.profile import profile_table
 from rewards.sql.query import Query
@@ -71,6 +72,9 @@ AMOUNTS = {
 }
 ODD = {
     "open_day": ["03/05/2025", "04/06/2025", "01/02/2024"],
+    "born": ["25 Mar 55", "14 Jul 82", "30 Nov 99"],
+    "fee": ["$100.00", "¥5000", "$20.00"],
+    "fare": ["$1.250", "$3.500", "$7"],
     "french": ["3 mars 2025", "14 août 2025", "1 avril 2024"],
     "two_orders": ["25/03/2025", "03/26/2025", "27/03/2025"],
     "months": ["Mar 2025", "Oct 2025", "Sep 2024"],
@@ -107,6 +111,11 @@ class Database:
 
     def repair(self, sql):
         return repair_query(self.probe(sql).query, self.pool)
+
+    def refusal(self, sql):
+        repaired = self.repair(sql)
+        refused = ChoiceTest(self.probe()).find_refusal(repaired.sql, repaired.untranslated)
+        return refused.error if refused else ""
 
     def answer(self, sql):
         execution = self.repair(sql).execution
@@ -237,13 +246,36 @@ def test_the_digits_of_a_remark_are_not_summed(shop):
 
 
 def test_an_answer_names_what_was_not_read(shop):
-    assert "ambiguous: '03/05/2025' was read with the month first" in shop.doubts("SELECT max(open_day) FROM odd")
     assert "'3 mars 2025', which were not read as dates" in shop.doubts("SELECT max(french) FROM odd")
     assert "not read as dates" in shop.doubts("SELECT id FROM odd WHERE french LIKE '2025-03%'")
     assert "not read as dates" in shop.doubts("SELECT id FROM odd WHERE two_orders > '2025-03-01'")
     assert "'1,200 kg', which were not read as numbers" in shop.doubts("SELECT sum(weight) FROM odd")
     assert "letter by letter" in shop.doubts("SELECT weight FROM odd ORDER BY 1")
     assert shop.doubts("SELECT weight, french FROM odd ORDER BY name") == ""
+
+
+@pytest.mark.parametrize(
+    ("open_sql", "cause", "decided_sql", "result"),
+    [
+        (
+            "SELECT id FROM odd WHERE open_day LIKE '2025-03%'",
+            "order of day and month in column 'open_day'",
+            "SELECT count(*) FROM odd WHERE open_day >= '2025-01-01'",
+            [2],
+        ),
+        (
+            "SELECT name FROM odd ORDER BY born LIMIT 1",
+            "55 may be 1955 or 2055",
+            "SELECT name FROM odd WHERE strftime('%m', born) = '03'",
+            ["Ann"],
+        ),
+        ("SELECT sum(fee) FROM odd", "currencies ($, ¥)", "SELECT sum(fee) FROM odd WHERE fee LIKE '$%'", [120]),
+        ("SELECT sum(fare) FROM odd", "decimal mark", "SELECT count(*) FROM odd WHERE fare > 0", [3]),
+    ],
+)
+def test_repair_guesses_nothing_that_the_texts_leave_open(shop, open_sql, cause, decided_sql, result):
+    assert cause in shop.refusal(open_sql)
+    assert (shop.refusal(decided_sql), list(shop.repair(decided_sql).execution.rows[0])) == ("", result)
 
 
 def test_the_profile_sees_the_whole_table(shop):
@@ -272,7 +304,7 @@ def test_the_setting_of_a_file_decides_an_ambiguous_date(tmp_path, pool):
     file = tmp_path / "hire.csv"
     file.write_text("id,day\n1,Mon 03/02/2025\n2,Fri 02/05/2025\n")
     hire, sql = Database(file, pool), "SELECT max(day) FROM hire"
-    assert "`dates: dmy` or `dates: mdy` in hire.csv.yaml" in hire.doubts(sql)
+    assert "`dates: dmy` or `dates: mdy` in hire.csv.yaml" in hire.refusal(sql)
     (tmp_path / "hire.csv.yaml").write_text("dates: dmy")
-    assert (hire.answer(sql), hire.doubts(sql)) == (["Fri 02/05/2025"], "")
+    assert (hire.answer(sql), hire.refusal(sql)) == (["Fri 02/05/2025"], "")
     assert hire.answer("SELECT max(date(day)) FROM hire") == ["2025-05-02"]
