@@ -257,14 +257,6 @@ def find_starters(config: JobConfig) -> tuple[str, ...]:
     return tuple(dict.fromkeys(filter(None, (own, *shipped))))
 
 
-def find_starter(config: JobConfig) -> str | None:
-    return next(iter(find_starters(config)), None)
-
-
-def find_teacher_starter(config: JobConfig) -> str | None:
-    return next(iter(find_starters(config)[1:]), None)
-
-
 def _starts_engines(config: JobConfig) -> bool:
     if isinstance(config, TrainConfig):
         return True
