@@ -14,7 +14,7 @@ from rewards.tables.forms import TOTAL
 _MOST_TEXTS, _MOST_FIGURES, _SAMPLED_ROWS = 8, 16, 200
 SUMS = "[" + ", ".join(f"coalesce(sum(figures[{place + 1}]), 0)" for place in range(_MOST_FIGURES)) + "]"
 """The SQL that sums each figure of a scan."""
-_WORD = quote_text(f"(?i)(^|[^\\pL])({TOTAL.pattern.removeprefix('(?i)')})([^\\pL]|$)")
+_WORD = quote_text(f"(?i)(^|[^a-z])({TOTAL.pattern.removeprefix('(?i)')})([^a-z]|$)")
 _AMOUNT = re.compile(r"[-(]?(?:[A-Z]{0,2}[^\w\s] ?|[A-Z]{3} )?-?\d[\d.,' \u00a0]* ?(?:\W|[A-Za-z]{2,3}\.?)?\)?")
 _DAY = re.compile(r"\d+\.\d+\.\d\d(\d\d)?")
 
