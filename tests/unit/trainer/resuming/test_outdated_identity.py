@@ -8,7 +8,7 @@ import pytest
 
 from records.files import read_rows
 from records.heldout import HELDOUT, read_evaluations
-from records.identity import FILE, parse_identity
+from records.identity import FILE, TABLE_READING, parse_identity
 from tests.support.runs.scripted_run import COUNT, OLDEST, train  # noqa: F401
 from trainer.resuming.saved_run import ResumeRefused
 
@@ -22,9 +22,9 @@ def run(train):  # noqa: F811
     """run(the numbers of the questions, steps, *settings) begins or resumes a run. Settings stay for later calls."""
     kept = []
 
-    def run_until(numbers, steps, *settings):
+    def run_until(numbers, steps, *settings, database="dogs.sqlite"):
         kept.extend(settings)
-        rows = [{"id": f"q{n}", "question": f"how many {n}?", "sql": COUNT, "database": "dogs.sqlite"} for n in numbers]
+        rows = [{"id": f"q{n}", "question": f"how many {n}?", "sql": COUNT, "database": database} for n in numbers]
         Path("all").write_text("".join(json.dumps(row) + "\n" for row in rows))
         train({"sql": OLDEST}, *SPLIT, "run.name=mine", "resume=auto", f"pipeline.steps={steps}", *kept)
 
@@ -34,6 +34,7 @@ def run(train):  # noqa: F811
 def store_as(**fields):
     for file in RUN.rglob(FILE):
         facts = json.loads(file.read_text())["facts"]
+        facts.pop(TABLE_READING, None)
         text = json.dumps({"facts": facts | ROUNDING, **fields})
         file.write_text(text.ljust(file.stat().st_size))  # a checkpoint's manifest has the size
 
@@ -101,6 +102,18 @@ def test_a_run_under_todays_rules_is_still_held_to_its_data(run):
         run(range(9), 2)
     run(range(8), 2)
     assert (list_events("identity_unchecked"), list_series()) == ([], {0: 0, 1: 0, 2: 0})
+
+
+def test_a_run_on_table_files_goes_on_under_their_new_reading(run):
+    Path("dog.csv").write_text("name,age\nRex,3\nAce,5\n")
+    run(range(8), 1, "sft.enabled=false", database="dog.csv")
+    store_as(readers=3, reading="0.9.0")
+    Path("dog.csv").write_text("name,age\nRex,3\nAce,6\n")  # as another reading, this gives another digest
+    run(range(8), 2, database="dog.csv")
+    run(range(8), 3, database="dog.csv")
+    assert (len(list_events("identity_unchecked")), list_series()) == (1, {0: 0, 1: 0, 2: 1, 3: 1})
+    with pytest.raises(ResumeRefused, match="give back the data that the run began with"):
+        run(range(9), 4, database="dog.csv")
 
 
 def test_other_validation_questions_of_the_same_number_start_a_new_series(run, monkeypatch):
