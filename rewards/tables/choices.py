@@ -26,6 +26,8 @@ class Assumption:
     """All three are values of the table settings of these names."""
     in_utc: bool = False
     """Times with a zone are read as moments, and not as the local times of their cells."""
+    fills_figures: bool = False
+    """A figure in merged cells holds for each of their rows, and not only for the first."""
     currency: str = ""
     rate: float = 1.0
     """For amounts in texts: those that are not in `currency` count so many times."""
@@ -37,7 +39,7 @@ class Assumption:
     @property
     def changes_cells(self) -> bool:
         """Whether files must be loaded again for it."""
-        return self.decimal is not None or self.century is not None or self.in_utc
+        return self.decimal is not None or self.century is not None or self.in_utc or self.fills_figures
 
 
 NO_ASSUMPTION = Assumption()

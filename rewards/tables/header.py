@@ -63,11 +63,14 @@ def _ends_titles(head: Sequence[Row], filled: Sequence[int], index: int) -> bool
         return True
     if all(cells[0].startswith("#") and len(cells) < len(names) for cells in titles):
         return True
+    has_values = any(_VALUE.fullmatch(cell.strip()) for cells in below for cell in cells)
+    if has_values and len(titles) == 1 and 1 < count_filled(titles[0]) <= filled[index] / 3:
+        return True  # the names of groups of columns
     # Without a blank row between, the top row may be a header that leaves columns unnamed, or one of a single column.
     if not titles[0][0].strip() or any(2 * count_filled(cells) > filled[index] for cells in titles):
         return False
     padded = len(titles[0]) == len(names) and filled[index] > 2
-    return padded or any(_VALUE.fullmatch(cell.strip()) for cells in below for cell in cells)
+    return padded or has_values
 
 
 def is_data(first: Sequence[str], below: Sequence[Sequence[str]]) -> bool:

@@ -29,7 +29,7 @@ from rewards.tables.packed import PACKINGS, unpack_table
 from rewards.tables.profile import SAMPLED_CHARS, profile_cells
 from rewards.tables.scan import scan_copy, scan_directly, with_bare_nulls
 from rewards.tables.settings import TableSettings, read_settings
-from rewards.tables.table_cells import open_sheet, quotes_spaces
+from rewards.tables.table_cells import fill_figures, list_merged_choices, open_sheet, quotes_spaces
 from rewards.tables.totals import Totals, describe_doubt, drop_totals, find_totals
 
 _CHANGES = {
@@ -96,7 +96,11 @@ def load_table(
     else:
         with _unpacked(path, scratch) as plain:
             cells, settings = open_sheet(plain, read_settings(path), sheet)
+            merged = list(list_merged_choices(cells))
+            if merged and assumed.fills_figures:
+                cells = fill_figures(cells)
             read = _load_cells(connection, cells, table, scratch, settings, text, unconverted, beside, assumed)
+            read = replace(read, choices=[*read.choices, *merged])
     known = Conventions(dates=read.shown.dates or beside.dates, decimal=read.shown.decimal or beside.decimal)
     derived = _derive(connection, path, table, scratch, known, assumed)
     made = connection.sql(f"FROM {table}")

@@ -1,6 +1,7 @@
 """Reads the merged cells of a sheet as a person does. The workbook has their value only in the first of them.
 
-A label holds for each of its rows. A figure counts once, since its sum would otherwise grow. Titles stay as they are.
+A label holds for each of its rows. A figure counts once in a sum, and for any other use it is open whether it holds
+for each row. Titles stay as they are.
 """
 
 import re
@@ -11,6 +12,12 @@ from rewards.tables.header import HEAD_ROWS, Row, count_filled, find_header, is_
 Range = tuple[tuple[int, int], tuple[int, int]]
 """Row and column of the first and of the last cell, from 0."""
 _FIGURE = re.compile(r"(?!(?:19|20)\d\d$)-?\d+(?:\.\d+)?(?:e[-+]\d+)?")
+
+
+class Covered(str):
+    """An empty cell that is merged with a figure above it."""
+
+    figure: str
 
 
 def fill_merged(rows: Sequence[Row], ranges: Sequence[Range], *, has_header_line: bool) -> list[str]:
@@ -30,7 +37,10 @@ def fill_merged(rows: Sequence[Row], ranges: Sequence[Range], *, has_header_line
         if top <= header or not value:
             continue
         if _FIGURE.fullmatch(value) and left > margin:
-            notes.add("has merged cells with a figure, which counts once, in the first of them")
+            covered = Covered()
+            covered.figure = value
+            for row in cells[top + 1 : bottom + 1]:
+                row[left] = covered
             continue
         for line in range(top, min(bottom + 1, len(cells))):
             # A heading or a remark has its rows to itself.

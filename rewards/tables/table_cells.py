@@ -9,9 +9,11 @@ from itertools import islice
 from pathlib import Path
 
 from rewards.tables.cells import Cells, open_cells
+from rewards.tables.choices import Assumption, OpenChoice
 from rewards.tables.header import HEAD_ROWS, Row, count_filled, is_data, name_columns
 from rewards.tables.limits import FileEmpty
 from rewards.tables.markers import OF_PROGRAMS
+from rewards.tables.merged import Covered
 from rewards.tables.settings import TableSettings, advise
 from rewards.tables.workbook import is_workbook, list_sheets
 
@@ -51,6 +53,25 @@ def open_table(path: Path, settings: TableSettings) -> Cells:
         f"has no header, since line {cells.line} looks like data: if it is one, {advise(path, f'header: {cells.line}')}"
     )
     return replace(cells, header=[""] * len(cells.header), line=cells.line - 1, notes=(*cells.notes, note))
+
+
+def fill_figures(cells: Cells) -> Cells:
+    """The cells of a sheet with each merged figure in all its rows."""
+    rows = [(line, [one.figure if isinstance(one, Covered) else one for one in row]) for line, row in cells.source()]
+    return replace(cells, source=partial(iter, rows))
+
+
+def list_merged_choices(cells: Cells) -> Iterator[OpenChoice]:
+    """A merged figure may be an amount for its rows together, or a price or a number that each of them has."""
+    if cells.layout is not None:
+        return
+    places = {place for _, row in cells.rows for place, cell in enumerate(row) if isinstance(cell, Covered)}
+    names = name_columns(cells.header)
+    for name in (names[place] for place in sorted(places)):
+        column = rf"(?<!\w){re.escape(name)}(?!\w)"
+        outside_of_sum = rf'(?<!as\s){column}(?!"?\s*\))|(?:[-+*/=<>]|(?<!sum)\()\s*[\w."]*?{column}'
+        cause = f"whether a merged figure in column {name!r} of {cells.path.name} holds for each row: unmerge its cells"
+        yield OpenChoice(cause=cause, column=name, alternatives=(Assumption(fills_figures=True),), uses=outside_of_sum)
 
 
 def _blank_markers(row: list[str]) -> list[str]:

@@ -36,7 +36,7 @@ from rewards.tables.settings import TableSettings
 
 READ_MIB = 512
 """Memory of a connection that reads a schema, and of one that loads a table, MiB."""
-READER_VERSION = 11
+READER_VERSION = 12
 """Raise it when rewards/tables reads a file in another way, so that tables are loaded again."""
 TOLD_CHOICES = 10
 KEY_MARK = "/0.10.0"

@@ -79,9 +79,11 @@ def test_the_sheets_of_several_workbooks_are_one_table(tmp_path, pool):
 def test_a_merged_label_holds_for_each_row_and_a_merged_figure_counts_once(book, pool):
     rows = [["Report"], ["region", "year", *HEAD, "rent"], ["N", 2024, "Ayr", 10, 7], [None, None, "Rye", 20]]
     write_workbook(book, {"s": [*rows, ["S", 2023, "Ely", 5, 1]]}, merged=["A1:E1", "A3:A4", "B3:B4", "E3:E4"])
-    assert answer_query(pool, book, "SELECT sum(amount), sum(rent) FROM book WHERE region = 'N' AND year = 2024") == [
-        (30, 7)
-    ]
+    north = "SELECT sum(amount), sum(rent) FROM book WHERE region = 'N' AND year = 2024"
+    assert answer_query(pool, book, north) == [(30, 7)]
+    assert answer_query(pool, book, "SELECT max(rent) FROM book") == 7
+    for sql in ("SELECT count(*) FROM book WHERE rent = 7", "SELECT sum(amount * rent) FROM book"):
+        assert "merged figure in column 'rent'" in answer_query(pool, book, sql)
 
 
 def test_a_header_of_two_rows_gives_one_name_to_each_column(book, pool):
@@ -93,3 +95,15 @@ def test_a_header_of_two_rows_gives_one_name_to_each_column(book, pool):
     ]
     write_workbook(book, {"s": rows}, merged=["A1:A2", "B1:C1", "D1:E1"])
     assert answer_query(pool, book, 'SELECT count(shop), sum("Returned Q2") FROM book') == [(2, 6)]
+
+
+@pytest.mark.parametrize(
+    "top",
+    [
+        [["shop", "amount", *"abcd"], [None, "GBP", "kg"]],
+        [[None, "Sold", None, None, "Returned"], ["shop", "amount", *"abcd"]],
+    ],
+)
+def test_units_and_names_of_groups_are_no_rows(book, pool, top):
+    write_workbook(book, {"s": [*top, ["Ayr", 9, 1, 1, 1, 1], ["Rye", 7, 2, 2, 2, 2]]})
+    assert answer_query(pool, book, "SELECT count(*), sum(amount) FROM book") == [(2, 16)]

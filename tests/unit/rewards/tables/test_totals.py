@@ -40,6 +40,7 @@ SUMMED = {
     "a subtotal of one group": ("r,k,v\nW,z,9\nW,y,9\nN,a,1\nN,b,2\nN,Total,3\nS,c,5\n", 5, 26),
     "a category": ("age,sex,v\n" + SEXES, 4, 153),
     "beside a firm": ("k,v\nShell,120\nTotal,70\nBP,80\nTotal,270\n", 3, 270),
+    "below a row of units": ("k,v\n,kg\nAyr,120\nRye,80\nTotal,200\n", 2, 200),
     "of a table of numbers": ("id,v\n101,12\n205,8\n,20\n", 2, 20),
     "subtotals of a long table": (
         "k,v\n" + "".join(f"a,{n}\nb,1\nday {n} total,{n + 1}\n" for n in range(2000)),
