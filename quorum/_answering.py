@@ -76,7 +76,7 @@ class Answering:
             unanswered.declined = error.trust.declined.sentence if error.trust.declined else None
             unanswered.accepted = asdict(error.trust.accepted) if error.trust.accepted else None
             return unanswered
-        id = desk.note(question, voted.sql, voted.trust, version) if desk else None
+        id = desk.note(question, voted.whole_sql, voted.trust, version) if desk else None
         return replace(_answer(voted), id=id, version=version)
 
     def feedback(self, id: str, verdict: "Verdict", sql: str | None, answer: object) -> str:

@@ -80,6 +80,11 @@ class VotedAnswer:
         return self.whole_query is not None
 
     @property
+    def whole_sql(self) -> str:
+        """The query that a verdict is about: without the LIMIT that cuts a large result."""
+        return self.whole_query.sql if self.whole_query else self.sql
+
+    @property
     def repaired(self) -> bool:
         return self.written_sql is not None
 

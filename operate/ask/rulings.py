@@ -208,7 +208,7 @@ def _gives_result(task: SqlTask, answer: VotedAnswer, sqls: Sequence[str], run: 
 
 
 def _is_rejected(task: SqlTask, answer: VotedAnswer, ruling: Ruling, run: Run) -> bool:
-    if answer.sql in ruling.wrong:
+    if answer.sql in ruling.wrong or answer.whole_sql in ruling.wrong:
         return True
     if not ruling.wrong or (ruling.right and _gives_result(task, answer, [ruling.right], run)):
         return False

@@ -37,6 +37,8 @@ from rollout.tasks.near_copies import find_near_copies, normalised
 SUFFIX = ".jsonl"
 HELD_OUT_NAMES = ("heldout", "test")
 """Files of these names beside the training file are held out, also if no run names them."""
+Contents = dict[Path, bytes | None]
+"""Of a training file and its journal. None: the file does not exist."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -158,6 +160,28 @@ class TrainingFile:
                 journal.sync()
         except OSError as error:
             raise QuorumError(f"{self.journal} cannot be written: {error.strerror}") from error
+
+    def read_contents(self) -> Contents:
+        """Raises QuorumError."""
+        try:
+            return {file: file.read_bytes() if file.is_file() else None for file in (self.target, self.journal)}
+        except OSError as error:
+            raise QuorumError(f"{error.filename} cannot be read: {error.strerror}") from error
+
+    def restore(self, earlier: Contents, *, present: Contents) -> None:
+        """Gives both files their `earlier` contents. Raises QuorumError unless they still have the `present` ones."""
+        try:
+            with _locked(self.journal.absolute().parent):
+                if self.read_contents() != present:
+                    raise QuorumError(f"{self.target.name} has changed since: give a new verdict on the question")
+                for file, content in earlier.items():
+                    if content is None:
+                        file.unlink(missing_ok=True)
+                    elif content != present[file]:
+                        with replace_file(file.resolve(), mode_of=file) as stream:
+                            stream.write(content)
+        except OSError as error:
+            raise QuorumError(f"{self.target} cannot be written: {error.strerror}") from error
 
     def _line(self, task: SqlTask, said: Judgement) -> Json:
         database = self._name_database(task)[0]

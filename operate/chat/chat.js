@@ -16,6 +16,9 @@ function element(tag, className, text = "") {
   return Object.assign(document.createElement(tag), { className, textContent: text });
 }
 
+// The question under way, which a new chat must wait for. Otherwise its answer would open the new chat.
+let pending = Promise.resolve();
+
 async function ask(text, how) {
   if (exchanges.querySelector(".waiting")) return false;
   const waiting = element("section", "exchange waiting");
@@ -26,7 +29,8 @@ async function ask(text, how) {
   waiting.append(element("h2", "said", text), card);
   exchanges.append(waiting);
   waiting.scrollIntoView({ block: "nearest" });
-  const answered = await post("ask", { question: text, ...how }, composer, stop.signal);
+  pending = post("ask", { question: text, ...how }, composer, stop.signal);
+  const answered = await pending;
   if (!answered) {
     waiting.remove();
     return false;
@@ -74,6 +78,8 @@ async function openLink() {
 }
 
 async function startAnew() {
+  exchanges.querySelector(".cancel")?.click();
+  await pending;
   if (!(await request(`${composer.dataset.base}new`, {}, composer))) return;
   exchanges.replaceChildren();
   showOffered();

@@ -6,6 +6,7 @@ from typing import Literal
 from urllib.parse import urlencode
 
 from conf.terminal import cell
+from operate.ask.following import is_follow_up
 from operate.ask.formatting import ShownQuery
 from operate.feedback.carriers import Verdict
 from rewards.carriers import Execution, Value
@@ -32,8 +33,17 @@ class Result(ShownQuery):
     count: int
     """Number of all rows."""
     dialect: str = "sqlite"
-    truncated: bool = False
-    """The result was too large, so `sql` has got a LIMIT, and `count` is that limit."""
+    uncut_sql: str | None = None
+    """If the result was too large: the query before it got a LIMIT. `count` is then that limit."""
+
+    @property
+    def truncated(self) -> bool:
+        return self.uncut_sql is not None
+
+    @property
+    def whole_sql(self) -> str:
+        """The query that a verdict is about."""
+        return self.uncut_sql or self.sql
 
     @classmethod
     def of(cls, sql: str, execution: Execution, dialect: str = "sqlite") -> "Result":
@@ -136,7 +146,8 @@ class Reply:
         """The operator's answer as a result without a query."""
         rows = self.trust.accepted.rows if self.trust.accepted else ()
         width = max(map(len, rows), default=1)
-        return Result(sql="", columns=("",) * width, rows=rows[:KEPT_ROWS], count=len(rows))
+        columns = ("answer",) if width == 1 else tuple(f"column {place + 1}" for place in range(width))
+        return Result(sql="", columns=columns, rows=rows[:KEPT_ROWS], count=len(rows))
 
     @property
     def shown_agreement(self) -> tuple[int, int, int] | None:
@@ -153,7 +164,7 @@ class Exchange:
     """A question, its reply, and the user's last verdict."""
 
     id: int
-    """Its place in the session, from 1."""
+    """The exchanges of a session have rising numbers."""
     db: str
     question: str
     reply: Reply
@@ -193,11 +204,22 @@ class Exchange:
     @property
     def link(self) -> str:
         """The end of an address at which the page asks this question again, after those that it follows."""
-        questions, earlier = [self.question], self.follows
-        while earlier is not None and not earlier.is_forgotten and len(questions) <= MOST_EARLIER:
+        return urlencode({"q": [*self.earlier_questions, self.question], "db": self.db}, doseq=True)
+
+    @property
+    def earlier_questions(self) -> list[str]:
+        """Those that it follows, the oldest first."""
+        questions: list[str] = []
+        earlier = self.follows
+        while earlier is not None and not earlier.is_forgotten and len(questions) < MOST_EARLIER:
             questions.insert(0, earlier.question)
             earlier = earlier.follows
-        return urlencode({"q": questions, "db": self.db}, doseq=True)
+        return questions
+
+    @property
+    def offered_wording(self) -> str:
+        """The question in full, as far as it is known; '' for a fragment."""
+        return self.filed_as or ("" if is_follow_up(self.full_question) else self.full_question)
 
     @property
     def full_question(self) -> str:

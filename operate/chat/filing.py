@@ -19,17 +19,17 @@ def make_judgement(
 ) -> Judgement:
     """`right` is the query that the verdict confirms. `agrees`: the query that was shown gives the user's answer."""
     shown = old.shown
-    is_wrong = shown is not None and not agrees and (right is None or right.sql != shown.sql)
+    is_wrong = shown is not None and not agrees and (right is None or right.whole_sql != shown.whole_sql)
     return Judgement(
         source=source,
-        right=right.sql if right else None,
-        wrong=shown.sql if shown and is_wrong else None,
+        right=right.whole_sql if right else None,
+        wrong=shown.whole_sql if shown and is_wrong else None,
         answer=said.answer,
-        agreeing=shown.sql if shown and agrees else None,
+        agreeing=shown.whole_sql if shown and agrees else None,
         unanswerable=said.verdict == "unanswerable",
         retracts=shown is None and old.reply.trust.accepted is not None and not said.teaches,
         withheld=NO_ROWS if right and not right.count else "",
-        reworded=(old.filed_as, shown.sql) if shown and old.filed_as not in ("", task.question) else None,
+        reworded=(old.filed_as, shown.whole_sql) if shown and old.filed_as not in ("", task.question) else None,
     )
 
 

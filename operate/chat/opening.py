@@ -3,6 +3,7 @@
 import os
 from argparse import Namespace
 from collections.abc import Sequence
+from functools import partial
 
 from conf.errors import QuorumError
 from conf.events import Lines, listening
@@ -12,7 +13,7 @@ from operate.ask.databases import name_databases
 from operate.ask.model import choose_source, open_named
 from operate.ask.training_file import TrainingFile
 from operate.chat.replies import Replier
-from operate.chat.session import Session
+from operate.chat.session import Session, choose_first_id
 from operate.feedback.desk import Desk
 from operate.feedback.kept import DEFAULT_FILE, name_data, open_kept
 
@@ -27,16 +28,17 @@ def open_session(arguments: Namespace, databases: Sequence[str], *, verb: str) -
     with listening(Lines(say)):
         model = open_named(arguments, served=arguments.server is not None)
     data = model.read_data()
+    start_session = partial(Session, verb=verb, first_id=choose_first_id())
     if model.project and verb == "mcp" and (arguments.train or arguments.heldout):
         raise QuorumError("an assistant's feedback on a project waits for your review: leave out --train and --heldout")
     if not arguments.feedback or (model.project and arguments.train is None and not arguments.heldout):
         replier = Replier(model, n=arguments.n, repair=arguments.repair, server=arguments.server, data=data)
-        return Session(replier, named, Desk(model) if arguments.feedback else None, verb=verb)
+        return start_session(replier, named, Desk(model) if arguments.feedback else None)
     first = next(iter(named.values()))
     if is_shipped(model.name) and data is None and arguments.train is None and not arguments.heldout and verb == "chat":
         kept = open_kept(first)
         replier = Replier(model, n=arguments.n, repair=arguments.repair, server=arguments.server, data=kept.data)
-        return Session(replier, named, kept, verb=verb)
+        return start_session(replier, named, kept)
     if data is not None and arguments.train is None:
         say("a run cannot be resumed once its training file has grown: if you may want to, give --train FILE")
     data = data or name_data(DEFAULT_FILE, first)
@@ -51,4 +53,4 @@ def open_session(arguments: Namespace, databases: Sequence[str], *, verb: str) -
             raise
         # A run that has moved to another machine can still be asked.
         say(f"no question can be added to the training file, so choose another with --train: {error}")
-    return Session(replier, named, training, verb=verb)
+    return start_session(replier, named, training)

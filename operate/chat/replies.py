@@ -24,7 +24,9 @@ from rollout.carriers import Trajectory
 from rollout.environments.sql_agent import add_meaning
 from rollout.prompt.dialog import with_outcome
 from rollout.tools.calls import written
-from selection.answer import NoAnswer, ReplyWithoutQuery
+from selection.answer import NoAnswer, ReplyWithoutQuery, VotedAnswer
+from selection.confidence.declined import Declined
+from selection.confidence.trust import Trust
 from selection.prompted_sampler import Completer
 
 _UNFINISHED = {"length": "the agent has used up its tokens", "turns": "the agent has used up its turns"}
@@ -82,10 +84,14 @@ class Replier:
         except NoAnswer as error:
             details = "" if error.sentence == str(error) else str(error)
             return Reply(outcome="no_answer", message=error.sentence, details=details, trust=error.trust)
-        remembered = self.remember(task_of(self.model, question), answer.sql, answer.execution)
+        task = task_of(self.model, question)
+        if follows is not None and follows.shown is not None and follows.remembered and not answer.trust.declined:
+            answer = self._keep_conditions(task, answer, follows.shown.whole_sql)
+        remembered = self.remember(task, answer.sql, answer.execution)
+        uncut_sql = answer.whole_sql if answer.truncated else None
         return Reply(
             outcome="sql",
-            result=replace(Result.of(answer.sql, answer.execution, answer.dialect), truncated=answer.truncated),
+            result=replace(Result.of(answer.sql, answer.execution, answer.dialect), uncut_sql=uncut_sql),
             trust=answer.trust,
             agreement=(answer.agreeing, answer.ran, answer.candidates),
             written_sql=answer.written_sql,
@@ -93,6 +99,31 @@ class Replier:
             notes=answer.notes,
             remembered="" if answer.trust.declined else remembered,
         )
+
+    def _keep_conditions(self, task: SqlTask, answer: VotedAnswer, earlier_sql: str) -> VotedAnswer:
+        """The answer to a follow-up with the earlier conditions that it has lost, or else declined."""
+        from operate.chat.narrowing import find_loss  # sqlglot is slow to import
+
+        loss = find_loss(task.question, answer.whole_sql, earlier_sql, answer.dialect)
+        if loss is None:
+            return answer
+        lost = " and ".join(loss.parts)
+        if loss.narrowed_sql and (ran := self.execute(task, loss.narrowed_sql)).status == "ok":
+            return VotedAnswer(
+                sql=loss.narrowed_sql,
+                execution=ran,
+                agreeing=0,
+                ran=answer.ran,
+                candidates=answer.candidates,
+                changes=(f"it had lost {lost} of the earlier query",),
+                written_sql=answer.written_sql or answer.sql,
+                dialect=answer.dialect,
+                trust=Trust(basis="no confidence is measured for a follow-up", model=answer.trust.model),
+            )
+        sentence = f"My query has lost {lost} of the earlier one. Please ask the question in full."
+        declined = Declined(kind="incomplete", sentence=sentence)
+        trust = replace(answer.trust, certainty="unsure", confidence=None, basis=sentence, declined=declined)
+        return replace(answer, trust=trust)
 
     def execute(self, task: SqlTask, sql: str) -> Execution:
         """Runs a query read-only, within the model's budget. Raises DatabaseUnreadable."""

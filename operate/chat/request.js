@@ -5,12 +5,14 @@ const credentials = {};
 async function request(path, body, place, signal) {
   const error = place.querySelector(".error");
   const buttons = [...place.querySelectorAll("button")];
+  const focused = document.activeElement;
   error.hidden = true;
   buttons.forEach((button) => (button.disabled = true));
   try {
     const headers = { "Content-Type": "application/json", ...credentials };
     const answer = await fetch(path, { method: "POST", headers, body: JSON.stringify(body), signal });
     if (answer.ok) return answer;
+    if (answer.status === 401) dispatchEvent(new Event("quorum-key-refused"));
     const told = await answer.json().catch(() => ({}));
     throw new Error(told.detail ?? "The server has failed. Its log says why.");
   } catch (failure) {
@@ -19,6 +21,8 @@ async function request(path, body, place, signal) {
     return null;
   } finally {
     buttons.forEach((button) => (button.disabled = false));
+    // A button loses the focus while it is disabled.
+    if (document.activeElement === document.body) focused?.focus({ preventScroll: true });
   }
 }
 

@@ -1,5 +1,6 @@
 """The state of a chat, behind the terminal, the page and MCP: its exchanges, and the verdicts on them."""
 
+import secrets
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from functools import partial
@@ -10,13 +11,13 @@ from typing import Protocol
 from conf.errors import QuorumError
 from conf.shipped import is_shipped
 from operate.ask.asker import Question, task_of
+from operate.ask.following import check_in_full, exchange_value, is_follow_up
 from operate.ask.model import AskedModel
 from operate.ask.training_file import TrainingFile
 from operate.ask.trial import OFFERED, Trial
 from operate.ask.verified import VerifiedQuestions
 from operate.chat.exchange import Exchange, Reply, Result
 from operate.chat.filing import file_judgement, make_judgement
-from operate.chat.following import exchange_value, is_follow_up
 from operate.chat.names import StoredNames
 from operate.chat.offers import Welcome, choose_near, join_offered
 from operate.feedback.carriers import Feedback, Sender, Verdict
@@ -52,6 +53,11 @@ class Answerer(Protocol):
     def reply(self, question: Question, follows: Exchange | None) -> Reply: ...
     def execute(self, task: SqlTask, sql: str) -> Execution: ...
     def remember(self, task: SqlTask, sql: str, execution: Execution) -> str: ...
+
+
+def choose_first_id() -> int:
+    """An open page may still show the answers of a conversation that is gone. Their ids must not mean new ones."""
+    return secrets.randbelow(2**52)  # JavaScript counts exactly up to 2**53
 
 
 def open_names(replier: Answerer) -> StoredNames:
@@ -178,7 +184,7 @@ class Session:
         made = Exchange(id=next(self._ids), db=db, question=text.strip(), reply=reply, follows=before)
         made.remembered, made.near = reply.remembered, self._list_near(text, db, reply)
         if isinstance(self._filing, Desk):
-            sql = made.shown.sql if made.shown else None  # feedback is on what was shown
+            sql = made.shown.whole_sql if made.shown else None  # feedback is on what was shown
             version = reply.version or self.replier.model.version
             made.entry = self._filing.note(question, sql, reply.trust, version, follow_up=before is not None)
         self.exchanges.append(made)
@@ -192,7 +198,10 @@ class Session:
         if last.reply.outcome == "clarify":
             return self.ask(text, follows=after)
         database = self.databases[last.db]
-        if self.replier.verified.verify(task_of(self.replier.model, Question(text=text, database=database))):
+        goes_on = bool(last.remembered) and is_follow_up(text)
+        alone = task_of(self.replier.model, Question(text=text, database=database))
+        # A fragment means something else in each conversation, whatever was verified for its words.
+        if not goes_on and self.replier.verified.verify(alone):
             return self.ask(text, db=last.db)
         if self.follows_by_default:
             return self.ask(text, follows=after)
@@ -202,7 +211,7 @@ class Session:
                 made = self.ask(whole, db=last.db)
                 made.typed = text.strip()
                 return made
-        return self.ask(text, db=last.db, follows=after if last.remembered and is_follow_up(text) else None)
+        return self.ask(text, db=last.db, follows=after if goes_on else None)
 
     def judge(
         self,
@@ -226,13 +235,14 @@ class Session:
         shown, approves = exchange.shown, answer is None and (sql is not None or verdict == "right")
         if sql is None and approves and shown is None:
             raise QuorumError("this answer has no query: give the right one")
-        if exchange.follows and question is None and said.teaches:
-            raise QuorumError("training shows a follow-up without the earlier questions: write the question in full")
         text = question or exchange.filed_as or exchange.full_question
         task = task_of(self.replier.model, Question(text=text, database=self.databases[exchange.db]))
         right, remembered = (shown, exchange.remembered) if approves else (None, exchange.reply.remembered)
-        if sql is not None:
+        if sql is not None and not (shown and shown.truncated and sql.strip() == shown.whole_sql):
             right, remembered = self._execute(task, sql.strip())
+        if exchange.follows and said.teaches:
+            right_sql, earlier = right.whole_sql if right else "", exchange.earlier_questions
+            check_in_full(question, exchange.question, earlier=earlier, sql=right_sql, dialect=task.dialect)
         own = None if exchange.reply.trust.accepted and exchange.reply.trust.declined else exchange.reply.result
         correction = None if right and own and right.sql == own.sql else right
         if not isinstance(self._filing, Desk):
@@ -292,5 +302,5 @@ class Session:
     def find(self, id: int) -> Exchange:
         """Raises QuorumError."""
         if (found := next((one for one in self.exchanges if one.id == id), None)) is None:
-            raise QuorumError(f"there is no answer {id} in this chat")
+            raise QuorumError("this answer is gone, since the chat has been cleared or restarted: ask again")
         return found

@@ -81,10 +81,11 @@ class TerminalChat:
             raise QuorumError("there is no answer yet: ask a question first")
         question = None
         if self._last.follows and command != "/wrong":
-            _show([f'Training needs the question in full. Write it, or = for "{self._last.full_question}".'])
+            offer = f', or = for "{self._last.offered_wording}"' if self._last.offered_wording else ""
+            _show([f"Training needs the question in full. Write it{offer}."])
             if not (question := _read("question> ")):
                 raise QuorumError("nothing was saved")
-            question = self._last.full_question if question == "=" else question
+            question = (self._last.offered_wording or None) if question == "=" else question
         verdict: Verdict = "right" if command == "/right" else "unanswerable" if command == "/unanswerable" else "wrong"
         sql, answer = text if command == "/sql" else None, read_typed_answer(text) if command == "/answer" else None
         judged = self._session.judge(self._last.id, verdict, sql=sql, answer=answer, question=question)

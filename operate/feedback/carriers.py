@@ -90,6 +90,12 @@ class Given:
         return self.feedback.question or self.entry.question
 
     @property
+    def right_sql(self) -> str | None:
+        """The query that it confirms. A right answer confirms none, because a query may hit it by chance."""
+        said = self.feedback
+        return said.sql or (self.entry.sql if said.verdict == "right" and said.answer is None else None)
+
+    @property
     def topic(self) -> tuple[str, str, str]:
         """Equal for feedback on the same question."""
         return fold_question(self.question), self.entry.evidence, self.entry.database

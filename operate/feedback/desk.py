@@ -14,6 +14,7 @@ from conf.errors import QuorumError
 from conf.terminal import say, visible
 from operate.ask.agent import execute_query
 from operate.ask.asker import Question, task_of
+from operate.ask.following import check_in_full
 from operate.ask.model import AskedModel
 from operate.ask.project import read_project_data
 from operate.ask.training_file import Judgement, TrainingFile
@@ -78,8 +79,8 @@ class Desk:
     def give(self, id: str, feedback: Feedback, sender: Sender) -> str:
         """Stores feedback, accepts it if it is the operator's, and says what became of it. Raises QuorumError."""
         entry = self.find_entry(id)
-        if entry.follow_up and feedback.teaches and feedback.question is None:
-            raise QuorumError("training shows a follow-up without the earlier questions: write the question in full")
+        if entry.follow_up and feedback.teaches:
+            check_in_full(feedback.question, entry.question)
         given = self.store.add_feedback(entry, self._settle(entry, feedback), sender)
         return self.accept([given.number]) if sender == "operator" else WAITS
 
@@ -92,6 +93,8 @@ class Desk:
             if others:
                 raise QuorumError("this feedback does not say the same, so accept each part on its own")
             given = group[-1]
+            if given.entry.follow_up and given.feedback.teaches:
+                check_in_full(given.feedback.question, given.entry.question)
             task, judgement = self._make_task(given.entry, given.question), self._judge(given)
             try:
                 told = self.training.file(task, judgement)
@@ -119,15 +122,17 @@ class Desk:
 
     def execute(self, entry: Entry, sql: str) -> Execution:
         """A query on the database of an answer. Raises QuorumError, also if the query fails."""
+        return _require_result(self._run(entry, sql))
+
+    def _has_rows(self, entry: Entry, sql: str) -> bool:
+        """A query may be right although its result is too large to fetch. Raises QuorumError if it fails."""
         ran = self._run(entry, sql)
-        if ran.status != "ok":
-            raise QuorumError(f"the query fails, so nothing was saved: {ran.error}")
-        return ran
+        return ran.error_kind == "too_large" or bool(_require_result(ran).rows)
 
     def _settle(self, entry: Entry, feedback: Feedback) -> Feedback:
         """With the verdict that a given query or answer implies. Raises QuorumError."""
         if feedback.sql is not None:
-            self.execute(entry, sql := feedback.sql.strip())
+            self._has_rows(entry, sql := feedback.sql.strip())
             same = sql == entry.sql
             return replace(feedback, verdict="right" if same else "wrong", sql=None if same else sql)
         if feedback.answer is not None:
@@ -141,8 +146,8 @@ class Desk:
 
     def _judge(self, given: Given) -> Judgement:
         entry, said, earlier = given.entry, given.feedback, self.store.find_accepted(given.entry)
-        right, agreeing = _find_right(given), entry.sql if said.verdict == "right" and said.answer is not None else None
-        before = (earlier.question, sql) if earlier and (sql := _find_right(earlier)) else None
+        right, agreeing = given.right_sql, entry.sql if said.verdict == "right" and said.answer is not None else None
+        before = (earlier.question, sql) if earlier and (sql := earlier.right_sql) else None
         return Judgement(
             right=right,
             wrong=None if said.verdict == "right" else entry.sql,
@@ -150,7 +155,7 @@ class Desk:
             agreeing=agreeing,
             unanswerable=said.verdict == "unanswerable",
             source=f"{given.sender}: {'corrected' if said.sql or said.answer is not None else said.verdict}",
-            withheld=NO_ROWS if right and not self.execute(entry, right).rows else "",
+            withheld=NO_ROWS if right and not self._has_rows(entry, right) else "",
             reworded=None if before == (given.question, agreeing) else before,
             retracts=entry.outcome == "accepted" and entry.sql is None and not said.teaches,
             lasting=not entry.follow_up or said.question is not None,
@@ -169,6 +174,12 @@ class Desk:
         return task_of(self._model, Question(text=question, database=self.locate(entry), evidence=entry.evidence))
 
 
+def _require_result(ran: Execution) -> Execution:
+    if ran.status != "ok":
+        raise QuorumError(f"the query fails, so nothing was saved: {ran.error}")
+    return ran
+
+
 def name_outcome(sql: str | None, trust: Trust) -> Outcome:
     """A guess that was declined as hopeless is unsure like any other, and waits for the operator's query."""
     if trust.declined and trust.declined.is_final:
@@ -181,9 +192,3 @@ def gives_answer(sql: str, ran: Execution, answer: object, question: str = "") -
     if ran.status != "ok":
         return False
     return is_answer(read_known_answer(answer), ran.rows, ordered=False, sql=sql, question=question)
-
-
-def _find_right(given: Given) -> str | None:
-    """The query that the feedback confirms. A right answer confirms none, because a query may hit it by chance."""
-    said = given.feedback
-    return said.sql or (given.entry.sql if said.verdict == "right" and said.answer is None else None)

@@ -41,6 +41,21 @@ def group_waiting(waiting: Iterable[Given]) -> list[list[Given]]:
     return _group(waiting, key)
 
 
+def find_conflict(waiting: Given, accepted: Iterable[Given]) -> Given | None:
+    """The accepted feedback that `waiting` would overrule, although its sender was shown another answer. `accepted`
+    begins with the newest.
+    """
+    latest = next((given for given in accepted if given.topic == waiting.topic and given.feedback.teaches), None)
+    if latest is None or not waiting.feedback.teaches:
+        return None
+    says_same = (latest.right_sql, latest.feedback.answer) == (waiting.right_sql, waiting.feedback.answer)
+    if latest.right_sql is None:
+        was_shown = waiting.entry.outcome in ("accepted", "declined")
+    else:
+        was_shown = waiting.entry.sql == latest.right_sql
+    return None if says_same or was_shown else latest
+
+
 def group_unsure(entries: Iterable[Entry]) -> list[UnsureGroup]:
     """`entries` begin with the newest."""
     groups = []

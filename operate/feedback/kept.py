@@ -28,13 +28,15 @@ LARGEST_HELD_OUT = 2**24
 
 
 class KeptAnswers(TrainingFile):
-    """A file in the working directory. With `is_shared`, other people give the verdicts. These then change no answer,
-    since nobody has reviewed them, and what the people are told has no path of this machine.
+    """A file in the working directory. With `is_shared`, other people give the verdicts. These then go to a second
+    file and change no answer, since nobody has reviewed them. What the people are told has no path of this machine.
     """
 
     def __init__(self, file: Path, database: Path, *, is_shared: bool = False) -> None:
         self.data = name_data(file, database)
-        super().__init__(self.data)
+        """The owner's file, whose lines are verified."""
+        written = file.with_stem(f"{file.stem}-visitors") if is_shared else file
+        super().__init__(name_data(written, database))
         self.is_shared = is_shared
         # In a project's folder, a file test.csv holds questions. Here it may hold anything, even the database.
         self._heldout = list(filter(_holds_questions, self._heldout))
@@ -87,8 +89,9 @@ def name_data(file: Path, database: Path) -> JsonlData:
 def open_kept(database: Path, *, is_shared: bool = False) -> KeptAnswers:
     """chat.jsonl, or if that name is taken by something else, chat-2.jsonl and so on."""
     others = (DEFAULT_FILE.with_stem(f"{DEFAULT_FILE.stem}-{number}") for number in count(2))
-    choices = (KeptAnswers(file, database, is_shared=is_shared) for file in chain([DEFAULT_FILE], others))
-    return next(filter(_is_free_or_ours, choices))
+    choices = (KeptAnswers(file, database) for file in chain([DEFAULT_FILE], others))
+    own = next(filter(_is_free_or_ours, choices))
+    return KeptAnswers(own.source, database, is_shared=True) if is_shared else own
 
 
 def _is_free_or_ours(kept: KeptAnswers) -> bool:

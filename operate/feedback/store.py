@@ -10,7 +10,7 @@ import sqlite3
 import threading
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
-from dataclasses import asdict, fields
+from dataclasses import asdict, dataclass, fields
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
 from typing import Any
@@ -49,6 +49,18 @@ _GIVEN = "SELECT * FROM feedback JOIN answers ON answers.id = answer_id LEFT JOI
 
 class StoreUnusable(QuorumError):
     """The file cannot be read or written."""
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class Undecided:
+    """What the review has at one moment."""
+
+    waiting: frozenset[int]
+    """The numbers of the feedback."""
+    unsure: frozenset[str]
+    """The ids of the open answers."""
+    last_number: int
+    """That of the newest feedback."""
 
 
 class FeedbackStore:
@@ -109,6 +121,33 @@ class FeedbackStore:
         """The oldest first."""
         found = self._read(f"{_GIVEN} WHERE state = 'waiting' ORDER BY number LIMIT ?", most)
         return [_read_given(row) for row in found]
+
+    def list_accepted(self, most: int) -> list[Given]:
+        """The newest first."""
+        found = self._read(f"{_GIVEN} WHERE state = 'accepted' ORDER BY number DESC LIMIT ?", most)
+        return [_read_given(row) for row in found]
+
+    def list_undecided(self) -> Undecided:
+        waiting = self._read("SELECT number FROM feedback WHERE state = 'waiting'")
+        unsure = self._read("SELECT id FROM answers WHERE open")
+        [last] = self._read("SELECT coalesce(max(number), 0) AS number FROM feedback")
+        return Undecided(
+            waiting=frozenset(row["number"] for row in waiting),
+            unsure=frozenset(row["id"] for row in unsure),
+            last_number=last["number"],
+        )
+
+    def reopen(self, before: Undecided, after: Undecided) -> None:
+        """Takes back what the operator has decided between these two moments."""
+        numbers, ids = json.dumps(list(before.waiting - after.waiting)), json.dumps(list(before.unsure - after.unsure))
+        given_between = "sender = 'operator' AND number > ? AND number <= ?"
+        # A sender who has changed their feedback since has the last word.
+        is_latest = "answer_id NOT IN (SELECT answer_id FROM feedback WHERE state = 'waiting')"
+        listed = "IN (SELECT value FROM json_each(?))"
+        with self._writing() as write:
+            write(f"DELETE FROM feedback WHERE {given_between}", (before.last_number, after.last_number))
+            write(f"UPDATE feedback SET state = 'waiting' WHERE number {listed} AND {is_latest}", (numbers,))
+            write(f"UPDATE answers SET open = 1 WHERE id {listed}", (ids,))
 
     def count_waiting(self) -> int:
         return int(self._read("SELECT count(*) AS count FROM feedback WHERE state = 'waiting'")[0]["count"])

@@ -86,7 +86,7 @@ def need_desk(service: Service) -> Desk:
 def _answer(service: Service, question: Question, asked: AskRequest) -> tuple[Outcome, Json]:
     with service.current.lease() as replier, replier.trial.giving_way():
         answer = next(replier.asker.ask_each([question], n=asked.n or service.n, repair=asked.repair))
-    sql, version = answer.sql if isinstance(answer, VotedAnswer) else None, replier.model.version
+    sql, version = answer.whole_sql if isinstance(answer, VotedAnswer) else None, replier.model.version
     id = service.desk.note(question, sql, answer.trust, version) if service.desk and not has_client_left() else None
     of_project = {} if version is None else {"id": id, "version": version}
     return name_outcome(sql, answer.trust), answer_json(question, answer) | of_project

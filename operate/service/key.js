@@ -24,6 +24,7 @@ function connectKey(storage, name, path, show) {
     if (keyForm.elements.key.value) storage.setItem(name, keyForm.elements.key.value.trim());
     load();
   });
+  addEventListener("quorum-key-refused", load);
   load();
   return load;
 }

@@ -5,13 +5,12 @@ is no cookie, so another site cannot act for a visitor.
 """
 
 import re
-import secrets
 from collections.abc import Sequence
 
 from fastapi import FastAPI, HTTPException, Request
 from fastapi.responses import HTMLResponse
 
-from operate.chat.session import Session, open_names
+from operate.chat.session import Session, choose_first_id, open_names
 from operate.chat.web import HEADERS, HELPERS, PACKAGE, add_exchanges
 from operate.service.service import Service
 from operate.service.visitors import Visitors
@@ -60,11 +59,6 @@ def add_chat(app: FastAPI, service: Service) -> None:
         session = host.find_session(request)
         values = {"session": session, "exchanges": list(session.exchanges)}
         return await service.run(lambda: render_part("conversation.html.j2", **values), request)
-
-
-def choose_first_id() -> int:
-    """An open page may still show the answers of a conversation that is gone. Their ids must not mean new ones."""
-    return secrets.randbelow(2**52)  # JavaScript counts exactly up to 2**53
 
 
 def render_shell(name: str, title: str, scripts: Sequence[str], *, known: bool) -> HTMLResponse:

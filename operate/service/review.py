@@ -2,6 +2,8 @@
 
 import os
 from collections import Counter
+from collections.abc import Callable
+from functools import cache
 from typing import Literal
 
 from fastapi import APIRouter, Depends, FastAPI, HTTPException, Request
@@ -11,17 +13,19 @@ from pydantic import BaseModel, Field
 from conf.argument_values import LONGEST_DAYS
 from conf.errors import QuorumError
 from conf.passwords import without_passwords
-from conf.terminal import visible
+from conf.terminal import cell, visible
 from operate.ask.http import MOST_CHARS
 from operate.chat.exchange import Result
 from operate.feedback.carriers import Entry, Feedback, Verdict, read_typed_answer
 from operate.feedback.desk import Desk
-from operate.feedback.groups import group_unsure, group_waiting
+from operate.feedback.groups import find_conflict, group_unsure, group_waiting
 from operate.feedback.sources import Lines, Sources, list_withdrawals, undo_withdrawal
+from operate.feedback.undo import LatestDecision
 from operate.service.api import need_desk
 from operate.service.page import render_part, render_shell
 from operate.service.service import Service
 from rewards.sql.files import engine_of
+from selection.confidence.declined import Accepted
 
 READ, SHOWN = 5000, 100
 """Of each list: the entries that are grouped, and the groups that are shown."""
@@ -30,6 +34,8 @@ READ, SHOWN = 5000, 100
 class _Decided(BaseModel):
     groups: list[list[int]] = Field(min_length=1, max_length=SHOWN)
     decision: Literal["accept", "dismiss"]
+    is_all: bool = False
+    """Whether one button has decided on all cards, which the operator then need not have read."""
 
 
 class _Settled(BaseModel):
@@ -73,6 +79,15 @@ class _Told(BaseModel):
     told: str
 
 
+class _Made(_Told):
+    undo: str
+    """The token that takes the decision back."""
+
+
+class _TakenBack(BaseModel):
+    undo: str
+
+
 def add_review(app: FastAPI, service: Service) -> None:
     async def need_operator(request: Request) -> None:
         need_desk(service)
@@ -90,14 +105,6 @@ def add_review(app: FastAPI, service: Service) -> None:
     async def lists(request: Request) -> HTMLResponse:
         return await service.run(lambda: _render_lists(service, need_desk(service)), request)
 
-    @routes.post("/decide")
-    async def decide(said: _Decided, request: Request) -> _Told:
-        return _Told(told=await service.run(lambda: _decide(need_desk(service), said), request))
-
-    @routes.post("/settle")
-    async def settle(said: _Settled, request: Request) -> _Told:
-        return _Told(told=await service.run(lambda: _settle(need_desk(service), said), request))
-
     @routes.post("/rows")
     async def rows(tried: _Tried, request: Request) -> HTMLResponse:
         return await service.run(lambda: _render_rows(need_desk(service), tried), request)
@@ -107,8 +114,33 @@ def add_review(app: FastAPI, service: Service) -> None:
         count = await service.run(lambda: need_desk(service).store.delete_older(said.days), request)
         return _Told(told=f"Deleted {count:,} {'question' if count == 1 else 'questions'}.")
 
+    _add_decisions(routes, service)
     _add_withdrawals(routes, service)
     app.include_router(routes)
+
+
+def _add_decisions(routes: APIRouter, service: Service) -> None:
+    @cache
+    def open_latest() -> LatestDecision:  # the operator's requests take turns
+        desk = need_desk(service)
+        return LatestDecision(desk.training, desk.store)
+
+    async def make(decide: Callable[[], str], request: Request) -> _Made:
+        told, token = await service.run(lambda: open_latest().make(decide), request)
+        return _Made(told=told, undo=token)
+
+    @routes.post("/decide")
+    async def decide(said: _Decided, request: Request) -> _Made:
+        return await make(lambda: _decide(need_desk(service), said), request)
+
+    @routes.post("/settle")
+    async def settle(said: _Settled, request: Request) -> _Made:
+        return await make(lambda: _settle(need_desk(service), said), request)
+
+    @routes.post("/take-back")
+    async def take_back(said: _TakenBack, request: Request) -> _Told:
+        await service.run(lambda: open_latest().undo(said.undo), request)
+        return _Told(told="The decision is undone.")
 
 
 def _add_withdrawals(routes: APIRouter, service: Service) -> None:
@@ -151,8 +183,11 @@ def _render_lists(service: Service, desk: Desk) -> HTMLResponse:
         db = names.get(os.path.realpath(desk.locate(entry)))
         return (db, lines[db].find_sources(entry.question, entry.sql)) if db and entry.sql else None
 
+    accepted = desk.store.list_accepted(READ)
     return render_part(
         "lists.html.j2",
+        find_conflict=lambda given: find_conflict(given, accepted),
+        describe_answer=_describe_answer,
         model=model,
         find_sources=find_sources,
         doubted=[(db, sources) for db, own in lines.items() for sources in own.list_doubted()],
@@ -167,21 +202,29 @@ def _render_lists(service: Service, desk: Desk) -> HTMLResponse:
     )
 
 
+def _describe_answer(answer: object) -> str:
+    """One row on each line."""
+    return "\n".join(" | ".join(map(cell, row)) for row in Accepted(answer=answer, date="").rows) or "no rows"
+
+
 def _decide(desk: Desk, said: _Decided) -> str:
     if said.decision == "dismiss":
         desk.dismiss([number for group in said.groups for number in group])
         return "Dismissed."
-    if len(said.groups) == 1:
+    if len(said.groups) == 1 and not said.is_all:
         return desk.accept(said.groups[0])
     # Of two corrections of one question, the later would win unseen.
     found = [desk.store.find_feedback(group) for group in said.groups]
     teaching = Counter(group[0].topic for group in found if group and group[0].feedback.teaches)
     about = Counter(group[0].topic for group in found if group)
-    told = Counter[str]()
+    disputed = {topic for topic in about if teaching[topic] and about[topic] > 1}
+    accepted, told = desk.store.list_accepted(READ), Counter[str]()
     for numbers, group in zip(said.groups, found, strict=True):
         try:
-            disputed = group and teaching[group[0].topic] and about[group[0].topic] > 1
-            told["Left for you: other feedback on the question differs." if disputed else desk.accept(numbers)] += 1
+            if group and (group[0].topic in disputed or find_conflict(group[-1], accepted)):
+                told["Left for you: other feedback on the question differs."] += 1
+            else:
+                told[desk.accept(numbers)] += 1
         except QuorumError as error:
             told[visible(f"Not accepted: {without_passwords(str(error))}.")] += 1
     return " ".join(f"{count} × {text}" for text, count in told.items())

@@ -57,7 +57,7 @@ class Service:
         """
         self.databases, self.n, self.metrics, self._keep_days = databases, n, Metrics(), keep_days
         self.welcome, self.kept = welcome, kept
-        data = kept.data if kept and not kept.is_shared else None
+        data = kept.data if kept else None
         self._operator_key, self._ended, self._said = operator_key, threading.Event(), set[str]()
         # The operator may do what a visitor may. The pages hold no data, and must be there to ask for a key.
         keys = (*access.tokens, operator_key) if access.tokens and operator_key else access.tokens

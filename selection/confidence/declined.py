@@ -3,7 +3,7 @@
 from dataclasses import dataclass
 from typing import Any, Literal
 
-Kind = Literal["greeting", "change", "subject", "hopeless", "unanswerable", "rejected", "accepted"]
+Kind = Literal["greeting", "change", "subject", "hopeless", "incomplete", "unanswerable", "rejected", "accepted"]
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)

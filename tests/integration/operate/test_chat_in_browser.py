@@ -39,9 +39,9 @@ def page(tmp_path: Path) -> Iterator[tuple[str, subprocess.Popen[str]]]:
 
 
 def test_the_page_answers_and_takes_verdicts(browser, page: tuple[str, subprocess.Popen[str]], tmp_path: Path) -> None:
-    def ask(question: str, id: int) -> None:
+    def ask(question: str, count: int) -> None:
         browser.js(f"question.value = {json.dumps(question)}, composer.requestSubmit()")
-        browser.wait(f"{LAST}.dataset.id === '{id}'", limit_s=60)
+        browser.wait(f"document.querySelectorAll('.exchange[data-id]').length === {count}", limit_s=60)
 
     def save(action: str, field: str, value: str) -> None:
         browser.js(f"{LAST}.querySelector('[data-do={action}]').click()")
@@ -64,7 +64,7 @@ def test_the_page_answers_and_takes_verdicts(browser, page: tuple[str, subproces
     ask("Revenue by year?", 4)
     ask("The best?", 5)
     browser.js(f"{LAST}.querySelector('[data-do=choose]').click()")
-    browser.wait(f"{LAST}.dataset.id === '6'")
+    browser.wait("document.querySelectorAll('.exchange[data-id]').length === 6")
     assert browser.js("document.documentElement.scrollWidth - document.documentElement.clientWidth") == 0
     assert browser.problems == []
     lines = map(json.loads, (tmp_path / "train.jsonl").read_text().splitlines())

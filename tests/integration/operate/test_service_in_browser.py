@@ -147,3 +147,35 @@ def test_the_page_of_the_api_asks_for_the_key_and_sends_it_with_a_question(brows
             browser.js(f"document.querySelector('{button}').click()")
         browser.wait("document.querySelector('.live-responses-table') != null", limit_s=60)
         assert "certainty" in browser.js("document.querySelector('.live-responses-table').innerText")
+
+
+def test_a_second_click_meets_no_other_card_and_deleting_asks_first(browser, tmp_path):
+    with serve(write_project(tmp_path)) as served:
+        for question in ("How many clinics?", "How many offices?", "How many surgeries?"):
+            served.call("feedback", {"id": served.ask(question)["id"], "verdict": "right"})
+        store = served.service.desk.store
+        browser.open(f"{served.url}review", width=900)
+        browser.wait("!keyForm.hidden")
+        browser.js(f"keyForm.elements.key.value = {json.dumps(OPERATOR)}, keyForm.requestSubmit()")
+        browser.wait("document.querySelectorAll('#waiting article').length === 3")
+        last = "document.querySelector('#waiting article:last-of-type')"
+        browser.js(f"{last}.querySelector('[data-do=correct]').click()")
+        browser.js(f"{last}.querySelector('[name=sql]').value = 'SEL'")
+
+        browser.js(
+            f"window.button = {CARD}.querySelector('[data-do=dismiss]'), button.scrollIntoView({{behavior: 'instant'}})"
+        )
+        browser.js("window.place = button.getBoundingClientRect(), button.click()")
+        browser.wait("told.textContent === 'Dismissed.'")
+        assert browser.js("document.elementFromPoint(place.x + 9, place.y + 9).matches('.decided')")
+        assert browser.js(f"{last}.querySelector('[name=sql]').value") == "SEL"
+        browser.js("document.querySelector('[data-do=take-back]').click()")
+        browser.wait("document.querySelectorAll('#waiting article').length === 3")
+        assert store.count_waiting() == 3
+
+        served.ask("How many dogs?")
+        browser.js("tidy.elements.days.value = 0, tidy.querySelector('button').click()")
+        browser.wait("!document.getElementById('confirm').hidden")
+        assert sum(store.count_outcomes(1).values()) == 4
+        browser.js("tidy.elements.sure.click()")
+        browser.wait("told.textContent === 'Deleted 1 question.'")

@@ -265,7 +265,7 @@ def test_an_mcp_client_asks_follows_up_and_corrects(endpoint, shop, tmp_path):
             second = await call("ask", question="Only lamps", follows=first["id"])
             assert history(endpoint.bodies[-1]) == [BY_CITY, "Only lamps"]
             assert "in full" in await call("feedback", id=second["id"], verdict="right")
-            assert "no answer 9" in await call("feedback", id=9, verdict="right")
+            assert "this answer is gone" in await call("feedback", id=9, verdict="right")
             assert (await call("feedback", id=first["id"], verdict="wrong", sql=COUNT))["rows"] == [[12]]
             assert (await call("ask", question="The best?", db="copy"))["options"] == ["by revenue", "by count"]
 

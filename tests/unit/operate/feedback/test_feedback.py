@@ -85,7 +85,7 @@ def test_a_visitors_feedback_changes_nothing_until_the_operator_accepts_it(proje
         3,
     )
     assert decide(served, "accept", Namespace(numbers=tricks.numbers + rex.numbers)).status_code == 400
-    assert decide(served, "accept", tricks).json() == {"told": "Added to train.jsonl."}
+    assert decide(served, "accept", tricks).json()["told"] == "Added to train.jsonl."
     assert decide(served, "dismiss", rex).status_code == 200
     answer = served.ask(LEARNED)
     assert (answer["sql"], answer["certainty"], served.ask("How old is Rex?")["rows"]) == (TRICKS, "verified", [[7]])
@@ -226,6 +226,7 @@ def test_a_file_that_is_damaged_or_newer_is_refused_and_left_as_it_is(project):
 
 
 def open_chat(project, monkeypatch, verb):
+    monkeypatch.setattr("operate.chat.opening.choose_first_id", lambda: 1)
     monkeypatch.setattr("operate.chat.replies.open_sampler", lambda *_, **__: Scripted())
     return closing(open_session(parser("operate.chat").parse_args([str(project)]), [], verb=verb))
 

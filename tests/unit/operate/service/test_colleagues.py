@@ -7,8 +7,8 @@ from html import unescape
 
 import pytest
 
+from operate.ask.following import is_follow_up
 from operate.ask.model import AskedModel
-from operate.chat.following import is_follow_up
 from operate.chat.offers import Welcome
 from operate.serve_options import keys
 from records.versions import current_version

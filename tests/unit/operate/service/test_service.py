@@ -16,9 +16,9 @@ from conf.web.address import reserve_port
 from operate.ask import admission
 from operate.ask.model import open_model
 from operate.chat.offers import choose_offered
+from operate.chat.session import choose_first_id
 from operate.service import current, visitors
 from operate.service.keys import VARIABLE, find_operator_key
-from operate.service.page import choose_first_id
 from operate.service.service import LOCAL_WORKERS
 from records.versions import choose_version
 from tests.support.answering.served_project import (
@@ -85,7 +85,7 @@ def test_each_visitor_has_a_conversation_and_only_the_newest_exchanges_are_kept(
     assert served.call("chat/ask", {"question": "Ann's secret"}).status_code == 200
     assert ["secret" in served.call("chat", visitor=name).text for name in "ab"] == [True, False]
     for path, body in (("ask", {"question": "And?", "follows": 1}), ("verdict", {"id": 1, "verdict": "wrong"})):
-        assert "no answer 1" in served.call(f"chat/{path}", body, visitor="b").json()["detail"]
+        assert "this answer is gone" in served.call(f"chat/{path}", body, visitor="b").json()["detail"]
     assert served.call("chat/rows", {"id": 1}, visitor="b").status_code == 400
     assert served.call("chat", visitor="?").status_code == 400
 

@@ -175,7 +175,21 @@ def test_verdicts_of_other_people_are_kept_and_change_no_answer(endpoint, shop, 
         judge(page, "How many customers are there?")
         assert "A guess: please check it" in ask(page, "How many customers are there?")
         assert str(tmp_path) not in page.get("/chat").text
-    assert list_kept() == ["How many customers are there?"]
+    assert list_kept("chat-visitors.jsonl") == ["How many customers are there?"]
+
+
+def test_a_visitor_cannot_replace_the_owners_correction(endpoint, shop):
+    question, right = "How many customers are there?", "SELECT count(*) FROM customer"
+    with open_page(endpoint, shop) as page:
+        id = int(re.search(r'data-id="(\d+)"', ask(page, question))[1])
+        page.post("/chat/verdict", json={"id": id, "verdict": "wrong", "sql": right})
+    with open_page(endpoint, shop, is_shared=True) as page:
+        answer = page.post("/ask", json={"question": question}).json()
+        assert (answer["sql"], answer["certainty"]) == (right, "verified")
+        id = int(re.search(r'data-id="(\d+)"', ask(page, question))[1])
+        page.post("/chat/verdict", json={"id": id, "verdict": "wrong", "sql": "SELECT 7"})
+    with open_page(endpoint, shop) as page:
+        assert page.post("/ask", json={"question": question}).json()["rows"] == [[2]]
 
 
 def test_people_get_plain_numbers_and_programs_the_stored_ones(endpoint, shop):

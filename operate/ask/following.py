@@ -1,8 +1,10 @@
 """Tells from its English words whether a question goes on from the last one, so that nobody has to say so."""
 
 import re
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 
+from conf.errors import QuorumError
+from selection.lookup.lookup import fold_question
 from selection.patterns import find_named_values
 from selection.wording import Wording
 
@@ -35,6 +37,32 @@ def is_follow_up(question: str) -> bool:
     named = [place for place in range(at) if not wording.is_filler(place)]
     is_own = _BEFORE_OWN.intersection(typed[:at]) or _AFTER_OWN.intersection(typed[at + 1 : at + 2])
     return len(named) <= 1 and not is_own
+
+
+def list_own_words(question: str) -> list[str]:
+    """Its words with a meaning of their own, without those that only say that it goes on.
+
+    >>> list_own_words("Only those in Lima")
+    ['lima']
+    """
+    opening = _GOES_ON.match(question.casefold())
+    wording = Wording(question[opening.end() :] if opening else question)
+    return [word for place, word in enumerate(wording.words) if not wording.is_filler(place)]
+
+
+def check_in_full(
+    wording: str | None, follow_up: str, *, earlier: Sequence[str] = (), sql: str = "", dialect: str = "sqlite"
+) -> None:
+    """Raises QuorumError unless `wording` can stand for a follow-up outside of its conversation. It must name each
+    value of the right query `sql` that comes from one of the `earlier` questions.
+    """
+    advice = "training shows a follow-up without the earlier questions: write the question in full"
+    if wording is None or (fold_question(wording) == fold_question(follow_up) and is_follow_up(follow_up)):
+        raise QuorumError(advice)
+    named = find_named_values(wording, sql, dialect)
+    inherited = [value for question in earlier for value in find_named_values(question, sql, dialect)]
+    if unnamed := [value for value in dict.fromkeys(inherited) if value not in named]:
+        raise QuorumError(f"{advice}, with {', '.join(unnamed)}")
 
 
 def exchange_value(
