@@ -11,6 +11,7 @@ from conf.schema.data import JsonlData
 from conf.schema.questions import GeoQueryConfig, WtqConfig
 from curation import geoquery, wtq
 from rollout.tasks.jsonl import load_jsonl
+from rollout.tasks.wtq.files import HEADER
 from tests.support.databases.dogs import write_dogs
 
 AGE = 'SELECT age FROM dog WHERE name = "name0" ;'
@@ -102,7 +103,7 @@ def test_wikitables_become_typed_and_no_two_files_share_one(tmp_path):
         (root / "csv" / "1-csv" / f"{number}.tsv").write_text(f"From\tVotes #\t2012\n{rows}")
     for name, numbers in {wtq.TRAIN: (0, 1, 2), wtq.DEV: (3,)}.items():
         lines = [f"nt-{number}\twho?\tcsv/1-csv/{number}.csv\tAnn\\pLee|Bo" for number in numbers]
-        (root / name).write_text("\n".join(["\t".join(wtq.HEADER), *lines]))
+        (root / name).write_text("\n".join(["\t".join(HEADER), *lines]))
     settings = [f"data.root={root}", f"output={tmp_path / 'out'}", "heldout_tables=1", "max_rows=3"]
     assert run_entrypoint(WtqConfig, "data_wtq", wtq.run, "", settings) == 0
     [train], [heldout], [test] = (read(tmp_path / "out" / f"{name}.jsonl", ()) for name in ("train", "heldout", "test"))
