@@ -4,7 +4,7 @@ import re
 
 from tests.support.paths import ROOT
 
-PAGES = (ROOT / "README.md", *sorted((ROOT / "docs").rglob("*.md")))
+PAGES = (ROOT / "README.md", ROOT / "CHANGELOG.md", *sorted((ROOT / "docs").rglob("*.md")))
 MANUAL = tuple(page for page in PAGES if not page.is_relative_to(ROOT / "docs/results"))
 """Without the READMEs beside the result files, which would cite their own folders."""
 
