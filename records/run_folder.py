@@ -342,7 +342,7 @@ def read_config(path: Path) -> Json:
     if not isinstance(values, dict):
         raise RecordsDamaged(f"{path / CONFIG} holds no settings")
     config: Json = make_absolute(migrate_settings(values), path)
-    return follow_copy(config, path) if find_project(path) else config  # earlier releases wrote absolute paths
+    return follow_copy(config, path) if find_project(path) else config  # a stored file may have absolute paths
 
 
 @lru_cache(maxsize=4)

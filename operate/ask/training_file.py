@@ -10,7 +10,7 @@ import json
 import os
 import tempfile
 from collections.abc import Iterator, Sequence
-from contextlib import closing, contextmanager
+from contextlib import AbstractContextManager, closing, contextmanager
 from dataclasses import dataclass
 from datetime import UTC, datetime
 from hashlib import sha256
@@ -37,8 +37,6 @@ from rollout.tasks.near_copies import find_near_copies, normalised
 SUFFIX = ".jsonl"
 HELD_OUT_NAMES = ("heldout", "test")
 """Files of these names beside the training file are held out, also if no run names them."""
-Contents = dict[Path, bytes | None]
-"""Of a training file and its journal. None: the file does not exist."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -126,7 +124,7 @@ class TrainingFile:
         verdict |= {"right": said.right, "wrong": said.wrong} | ({"retracts": True} if said.retracts else {})
         taken_back = [(task.question, said.wrong), *([said.reworded] if said.reworded else [])]
         try:
-            with _locked(self.journal.absolute().parent):
+            with self.lock():
                 if said.lasting:
                     self.check()
                     # The journal then verifies what the file does not take.
@@ -154,34 +152,16 @@ class TrainingFile:
         """Adds lasting rows to the journal alone (operate/ask/journal.py). Raises QuorumError."""
         time = datetime.now(UTC).isoformat(timespec="seconds")
         try:
-            with _locked(self.journal.absolute().parent), closing(RowWriter(self.journal)) as journal:
+            with self.lock(), closing(RowWriter(self.journal)) as journal:
                 for row in rows:
                     journal.append({"time": time} | row)
                 journal.sync()
         except OSError as error:
             raise QuorumError(f"{self.journal} cannot be written: {error.strerror}") from error
 
-    def read_contents(self) -> Contents:
-        """Raises QuorumError."""
-        try:
-            return {file: file.read_bytes() if file.is_file() else None for file in (self.target, self.journal)}
-        except OSError as error:
-            raise QuorumError(f"{error.filename} cannot be read: {error.strerror}") from error
-
-    def restore(self, earlier: Contents, *, present: Contents) -> None:
-        """Gives both files their `earlier` contents. Raises QuorumError unless they still have the `present` ones."""
-        try:
-            with _locked(self.journal.absolute().parent):
-                if self.read_contents() != present:
-                    raise QuorumError(f"{self.target.name} has changed since: give a new verdict on the question")
-                for file, content in earlier.items():
-                    if content is None:
-                        file.unlink(missing_ok=True)
-                    elif content != present[file]:
-                        with replace_file(file.resolve(), mode_of=file) as stream:
-                            stream.write(content)
-        except OSError as error:
-            raise QuorumError(f"{self.target} cannot be written: {error.strerror}") from error
+    def lock(self) -> AbstractContextManager[None]:
+        """Keeps other chats from the file and its journal. Raises OSError."""
+        return _locked(self.journal.absolute().parent)
 
     def _line(self, task: SqlTask, said: Judgement) -> Json:
         database = self._name_database(task)[0]

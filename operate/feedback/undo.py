@@ -3,10 +3,15 @@
 import secrets
 from collections.abc import Callable
 from dataclasses import dataclass
+from pathlib import Path
 
 from conf.errors import QuorumError
-from operate.ask.training_file import Contents, TrainingFile
+from conf.output import replace_file
+from operate.ask.training_file import TrainingFile
 from operate.feedback.store import FeedbackStore, Undecided
+
+Contents = dict[Path, bytes | None]
+"""Of a training file and its journal. None: the file does not exist."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -27,12 +32,12 @@ class LatestDecision:
 
     def make(self, decide: Callable[[], str]) -> tuple[str, str]:
         """Returns what `decide` says, and the token that undoes it. Raises QuorumError."""
-        files, undecided = self._training.read_contents(), self._store.list_undecided()
+        files, undecided = self._read_files(), self._store.list_undecided()
         told = decide()
         self._latest = _Decision(
             token=secrets.token_hex(12),
             files_before=files,
-            files_after=self._training.read_contents(),
+            files_after=self._read_files(),
             undecided_before=undecided,
             undecided_after=self._store.list_undecided(),
         )
@@ -43,6 +48,28 @@ class LatestDecision:
         decision = self._latest
         if decision is None or decision.token != token:
             raise QuorumError("only the latest decision can be undone: give a new verdict on the question instead")
-        self._training.restore(decision.files_before, present=decision.files_after)
+        self._restore_files(decision)
         self._store.reopen(decision.undecided_before, decision.undecided_after)
         self._latest = None
+
+    def _read_files(self) -> Contents:
+        files = (self._training.target, self._training.journal)
+        try:
+            return {file: file.read_bytes() if file.is_file() else None for file in files}
+        except OSError as error:
+            raise QuorumError(f"{error.filename} cannot be read: {error.strerror}") from error
+
+    def _restore_files(self, decision: _Decision) -> None:
+        target = self._training.target
+        try:
+            with self._training.lock():
+                if self._read_files() != decision.files_after:
+                    raise QuorumError(f"{target.name} has changed since: give a new verdict on the question")
+                for file, content in decision.files_before.items():
+                    if content is None:
+                        file.unlink(missing_ok=True)
+                    elif content != decision.files_after[file]:
+                        with replace_file(file.resolve(), mode_of=file) as stream:
+                            stream.write(content)
+        except OSError as error:
+            raise QuorumError(f"{target} cannot be written: {error.strerror}") from error
