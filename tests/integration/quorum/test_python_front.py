@@ -16,6 +16,7 @@ pytestmark = pytest.mark.integration
 
 def test_the_examples_run_as_printed_beside_the_users_own_modules(runs, examples, script):
     on_a_cluster = read_programs("docs/jobs.md")  # tests/integration/measure/test_service_on_hosts.py runs these
+    on_a_cluster += read_programs("docs/housekeeping.md")  # and test_housekeeping.py these
     assert [name for name in quorum.__all__ if f"quorum.{name}" not in examples + on_a_cluster] == []
     assert script.returncode == 0, script.stdout[-2000:] + script.stderr[-4000:]
     lines = script.stdout.splitlines()

@@ -16,6 +16,7 @@ from records.parent import write_parent
 from records.run_index import RunIndex
 from records.stage_marks import mark_stage
 from tests.support.commands.job_service import serve_jobs
+from tests.support.paths import read_programs
 from tests.support.runs.served_runs import save_checkpoint, write_run
 
 
@@ -218,6 +219,15 @@ def test_a_program_keeps_house(served):
     assert folder.exists()
     theirs.delete(yes=True, force=True)
     assert (list_ids(served), folder.exists()) == (["next-1", "urgent-1"], False)
+
+
+def test_the_example_of_the_manual_runs_as_printed(served):
+    fail(served, "typo")
+    for name in ("next", "shop"):
+        served.submit(name)
+    exec(read_programs("docs/housekeeping.md").replace("http://HEAD:8266", served.address).replace("NAME", "first"), {})
+    assert sorted(list_ids(served)) == ["next-1", "shop-1"]
+    assert Job(served.address, "shop-1").status().place == 1
 
 
 @pytest.mark.parametrize("options", [(), ("--follow",)])
