@@ -5,3 +5,5 @@ questions, and choice.py lets them compete with the model's replies: by a voter 
 coefficients of weighing.py. meaning/ amends queries that conflict with the question, and confidence/ says how likely
 the answer is right.
 """
+
+import conf  # noqa: F401 - it hides the packages that would break transformers
