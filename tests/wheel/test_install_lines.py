@@ -10,6 +10,7 @@ import sys
 from pathlib import Path
 
 import pytest
+from packaging.utils import canonicalize_name
 
 from conf.installation import COMPANIONS
 
@@ -57,7 +58,7 @@ def resolve_with_pip(arguments, folder):
     options += ("--use-feature=fast-deps",)
     run(sys.executable, "-m", *arguments, *options, cwd=folder, env=environment)
     chosen = [package["metadata"] for package in json.loads((folder / "report.json").read_text())["install"]]
-    return {package["name"].lower().replace("_", "-"): package["version"] for package in chosen}
+    return {canonicalize_name(package["name"]): package["version"] for package in chosen}
 
 
 def test_readme_has_a_line_for_each_installer_and_device():

@@ -312,6 +312,8 @@ def test_settings_that_cannot_serve_are_refused_at_once(
 
 
 @pytest.mark.parametrize("setting", ["limit=3", "instances=somewhere"])
-def test_settings_of_the_measure_are_refused_without_it(setting: str, capsys: pytest.CaptureFixture[str]) -> None:
-    assert main(["root=somewhere", "measures=[memory]", setting]) == 2
-    assert "has no effect with measures=[memory]: add gaming to measures" in capsys.readouterr().err
+def test_settings_of_the_measure_get_a_warning_without_it(setting: str, capsys: pytest.CaptureFixture[str]) -> None:
+    main(["root=somewhere", "measures=[memory]", setting])
+    warning = capsys.readouterr().err.splitlines()[0]
+    assert warning.startswith("warning: ")
+    assert "has no effect with measures=[memory]: add gaming to measures" in warning
