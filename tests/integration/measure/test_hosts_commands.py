@@ -96,12 +96,13 @@ def tutorial(tmp_path_factory):
             # What docs/security.md advises, so that the head does not even try an outside address.
             (head.home / "ray_bootstrap_config.yaml").touch()
             head.variables["RAY_USAGE_STATS_REPORT_URL"] = "off"
-            for host, line in ((head, lines["head"]), (worker, lines["worker"])):
+            for host in (head, worker):
                 # Each host would take a third of the whole machine's memory.
                 host.variables["RAY_DEFAULT_OBJECT_STORE_MAX_MEMORY_BYTES"] = str(256 * 2**20)
                 host.variables["RAY_OVERRIDE_RESOURCES"] = '{"CPU": 2}'  # the page's cluster has four
                 host.variables["RAY_worker_niceness"] = "0"  # at Ray's 15, other tests would starve the actors
-                assert host.start("sh", "-c", line).wait() == 0, host.log.read_text()
+            assert head.start("sh", "-c", lines["head"]).wait() == 0, head.log.read_text()
+            wait_for(lambda: worker.expect("Ray runtime started"), worker.start("sh", "-c", lines["worker"]))
             client = network.add("client")
             wait_for(lambda: head.expect("the trainer service is at"), head.start("sh", "-c", lines["serve"]))
             runs = shared / "quorum" / "runs"
@@ -137,7 +138,7 @@ def test_tutorial_5_queues_and_stops_two_jobs_from_a_machine_outside_the_cluster
     second = wait_for_job(tutorial, "second", lambda job: first["id"] in (job["waiting"] or ""))
     identity, status, _, folder, waiting = client.run("sh", "-c", lines["list"]).splitlines()[-1].split(maxsplit=4)
     assert (identity, status, folder) == (second["id"], "RUNNING", "/home/shared/quorum/runs/second")
-    waiting, place = waiting.split("  ")
+    waiting, place, _date = waiting.split("  ")
     assert (waiting, place) == (f"waiting for 4 CPUs, held by {first['id']}", "place 1")
 
     assert client.run("sh", "-c", lines["stop"]) == "asked to stop\n"

@@ -15,7 +15,8 @@ from benchmarks.questions import load_bird, load_spider
 from benchmarks.scoring.runner import Runner
 from benchmarks.scoring.voting import Voting
 from benchmarks.spider import SpiderScorer
-from conf.schema.benchmark import BenchmarkExecution, BirdQuestions, SparcQuestions, SpiderQuestions
+from conf.schema.benchmark import BenchmarkExecution
+from conf.schema.question_sets import BirdQuestions, SparcQuestions, SpiderQuestions
 from tests.support.paths import ROOT
 
 DATA = ROOT.parent / "shared/data"

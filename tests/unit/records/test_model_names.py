@@ -109,13 +109,14 @@ def test_a_typed_setting_wins_and_the_scores_name_it(agent, tmp_path, monkeypatc
         turns = [{"said": written("final_answer", {}), "seen": ""}]
         episode = {"ended": "answered", "error": "", "turns": turns, "tokens": 9, "calls": 1}
         episode["answer"] = answer | {"message": "", "asked": 0}
-        return [{"key": 0, "episodes": [episode], "greedy": episode, "seconds": 1.0}], 1.0
+        return [{"key": 0, "episodes": [episode], "greedy": episode, "seconds": 1.0}], 1.0, 7
 
     monkeypatch.setattr(bench_agent, "play", play)
     assert bench_agent.measure(typed(agent, "environment.turns=2", "execution.executors=1")) == 0
     assert [(one.turns, one.rows) for one in environments] == [(2, 7)]
-    carried = json.loads(Path("out/scores.json").read_text())["carried"]
-    assert carried["overridden"] == {"environment.turns": {"model": 9, "used": 2}}
+    scores = json.loads(Path("out/scores.json").read_text())
+    assert scores["step"] == 7
+    assert scores["carried"]["overridden"] == {"environment.turns": {"model": 9, "used": 2}}
     assert "environment.turns=2 in place of 9" in capsys.readouterr().out
     assert "environment.turns=2 in place of 9" in Path("out/report.html").read_text()
 
