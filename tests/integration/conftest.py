@@ -32,6 +32,10 @@ _LIMIT_S = 60.0
 SCRIPT_RAN = "document.documentElement?.dataset.ready === 'yes'"
 
 
+class Navigated(AssertionError):
+    """The page was left while it evaluated an expression."""
+
+
 class Browser:
     """One page, driven through Chromium's debugging pipe: no driver package, no port.
 
@@ -102,6 +106,8 @@ class Browser:
         deadline = time.monotonic() + _LIMIT_S
         while (message := self._message(deadline)).get("id") != self._number:
             self._notice(message)
+        if "navigated" in message.get("error", {}).get("message", ""):
+            raise Navigated(message)
         assert "error" not in message, message
         return message["result"]
 
@@ -127,9 +133,16 @@ class Browser:
     def wait(self, condition: str, limit_s: float = 20.0) -> None:
         """Waits until an expression is true."""
         deadline = time.monotonic() + limit_s
-        while not self.js(condition):
+        while not self._holds(condition):
             assert time.monotonic() < deadline, f"{condition} stayed false for {limit_s} s; problems: {self.problems}"
             time.sleep(0.05)
+
+    def _holds(self, condition: str) -> bool:
+        """A page that is being loaded again is asked once more later."""
+        try:
+            return bool(self.js(condition))
+        except Navigated:
+            return False
 
     def download_to(self, folder: Path) -> None:
         self._call("Page.setDownloadBehavior", behavior="allow", downloadPath=str(folder))
