@@ -1,4 +1,4 @@
-"""Brings what an earlier release stored into today's form. No other module knows a release.
+"""Brings what an earlier release stored into today's form. No other module asks which release wrote a file.
 
 Each function takes the plain values of one kind of file, as they were parsed, and leaves its argument unchanged. The
 file on disk is never rewritten. Values in today's form pass through as they are, and so do damaged ones, which the
