@@ -5,7 +5,7 @@ from collections.abc import Callable, Sequence
 from dataclasses import replace
 
 from conf.runtime.errors import QuorumError
-from conf.schema.rollout import PromptConfig
+from conf.schema.rollout import SPACED, PromptConfig
 from querying.carriers import SqlTask
 from querying.sql.dialect import dialect_of
 from querying.sql.schema import fold
@@ -18,7 +18,6 @@ Order = Callable[[Sequence[DescribedColumn]], list[DescribedColumn]]
 question, and all go first."""
 Linker = Callable[[SqlTask, Described], tuple[SqlTask, Order | None]]
 """The task with its hint, and an order if the linker has one. Raises QuorumError."""
-_SPACED = ("spaced", "qualified")
 
 
 def build_linker(config: PromptConfig) -> Linker:
@@ -44,7 +43,7 @@ def _oracle(config: PromptConfig) -> Linker:
 def _as_shown(sql: str, columns: Described, config: PromptConfig) -> str:
     """A piece of a query, with its names as the prompt's schema has them."""
     pairs = (pair for one in columns for pair in zip(one.stored, (one.table, one.name), strict=True))
-    names = {stored: fold(shown) if config.schema_format in _SPACED else shown for stored, shown in pairs}
+    names = {stored: fold(shown) if config.schema_format in SPACED else shown for stored, shown in pairs}
     pieces = re.compile(rf"{NAMES.pattern}|(?P<dot>\.(?!\d))")
     return pieces.sub(lambda found: _dot(config) if found["dot"] else names.get(fold(found[0]), found[0]), sql)
 
@@ -113,11 +112,11 @@ def _names(config: PromptConfig, task: SqlTask) -> Quoted:
     quoted = dialect_of(task).quoted
     if config.schema_format == "typed":
         return in_back_quotes(quoted)
-    return lower_case(quoted) if config.schema_format in _SPACED else quoted
+    return lower_case(quoted) if config.schema_format in SPACED else quoted
 
 
 def _dot(config: PromptConfig) -> str:
-    return " . " if config.schema_format in _SPACED else "."
+    return " . " if config.schema_format in SPACED else "."
 
 
 LINKERS: dict[str, Callable[[PromptConfig], Linker]] = {
