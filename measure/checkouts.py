@@ -25,7 +25,7 @@ from dataclasses import asdict, dataclass
 from functools import partial
 from pathlib import Path
 
-from conf.loading.load import quoted
+from conf.loading.quoting import quoted
 from conf.runtime.logged_process import RunFailed, run_process
 from conf.runtime.output import new_file, replace_text
 from conf.runtime.processes import ROOT

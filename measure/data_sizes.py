@@ -17,7 +17,8 @@ from dataclasses import asdict, dataclass
 from pathlib import Path
 
 from conf.command_line.cli import run_entrypoint
-from conf.loading.load import load, quoted
+from conf.loading.load import load
+from conf.loading.quoting import quoted
 from conf.runtime.errors import ConfigError
 from conf.runtime.output import replace_text
 from conf.schema.measure import DataSizesConfig

@@ -30,8 +30,9 @@ from typing import Any
 
 from benchmarks.head_to_head.run import begin, measure
 from conf.command_line.cli import run_entrypoint
-from conf.loading.load import load, name_experiment, quoted
+from conf.loading.load import load, name_experiment
 from conf.loading.own_data import choose_experiment, typed_values
+from conf.loading.quoting import quoted
 from conf.loading.settings_file import expanded
 from conf.paths import absolute
 from conf.runtime.errors import ConfigError, QuorumError

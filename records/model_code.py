@@ -8,6 +8,7 @@ import shlex
 from pathlib import Path
 
 from conf.functions import FunctionSpec, parse_function
+from conf.loading.quoting import quoted
 from conf.runtime.errors import ConfigError
 from conf.schema.environment import EnvironmentConfig, PlainAnswer
 from conf.schema.model_name import parse_model
@@ -60,6 +61,4 @@ def suggest_source(setting: str, recorded: FunctionSpec, model: str) -> Function
 
 
 def _write_setting(setting: str, entries: list[str]) -> str:
-    from conf.loading.load import quoted  # Hydra would slow the start of `quorum ask`
-
     return f"{setting}={entries[0]}" if len(entries) == 1 else f"{setting}=[{','.join(map(quoted, entries))}]"

@@ -30,6 +30,7 @@ from conf.loading.notice import warn_once
 from conf.loading.options import chosen_groups, list_options, preset
 from conf.loading.own_data import choose_experiment, load_implied, typed_values
 from conf.loading.own_environment import expand_environment, imply_prompt, names_own_environment
+from conf.loading.quoting import quoted
 from conf.loading.stray_words import YAML_SUFFIXES, advise_on_group, refuse_stray_words
 from conf.loading.validation_split import with_chosen_split
 from conf.paths import inner_types, kinds
@@ -238,21 +239,6 @@ def _refuse_several[Config: BaseModel](
 def to_yaml(config: BaseModel) -> str:
     """The full configuration with all defaults, as YAML that `load` accepts again."""
     return OmegaConf.to_yaml(OmegaConf.create(config.model_dump(mode="json")))
-
-
-def quoted(text: str) -> str:
-    """The text in quotes, so that Hydra and OmegaConf read exactly this text."""
-    if re.fullmatch(r"[A-Za-z_/][\w./-]*", text, re.ASCII) and text.lower() not in (
-        "true",
-        "false",
-        "null",
-        "nan",
-        "inf",
-    ):
-        return text
-    # Hydra: a backslash is one, but before a quote or at the end. OmegaConf: one before ${ makes that plain text.
-    plain = re.sub(r"(\\*)\$\{", lambda found: found[1] * 2 + "\\${", text)
-    return "'" + re.sub(r"(\\*)('|\Z)", lambda found: found[1] * 2 + ("\\'" if found[2] else ""), plain) + "'"
 
 
 def _parse(override: str) -> Override:

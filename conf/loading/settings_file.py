@@ -7,8 +7,8 @@ from typing import Any
 
 from hydra.core.override_parser.types import Quote, QuotedString
 
-from conf.loading.load import quoted
 from conf.loading.own_values import NAME, Spelled, read_yaml
+from conf.loading.quoting import quoted
 
 
 def expanded(arguments: Sequence[str], *, lists: Collection[str]) -> list[str]:

@@ -7,7 +7,8 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import get_args
 
-from conf.loading.load import load, quoted
+from conf.loading.load import load
+from conf.loading.quoting import quoted
 from conf.runtime.errors import ConfigError
 from conf.schema.measure import Ablated, AblationConfig, split_variant
 from conf.schema.root import TrainConfig

@@ -10,7 +10,7 @@ from pathlib import Path
 
 import psutil
 
-from conf.loading.load import quoted
+from conf.loading.quoting import quoted
 from conf.runtime.processes import module_command
 from conf.schema.measure import ChaosConfig, FaultName
 from measure.chaos.faults import FAULTS

@@ -9,7 +9,7 @@ from pathlib import Path
 from statistics import median
 from typing import Any
 
-from conf.loading.load import quoted
+from conf.loading.quoting import quoted
 from conf.machine.cpu_environment import cpu_environment
 from conf.runtime.logged_process import RunFailed, run_process
 from conf.runtime.processes import module_command

@@ -10,7 +10,7 @@ from pathlib import Path
 from statistics import fmean, median
 from typing import Any
 
-from conf.loading.load import quoted
+from conf.loading.quoting import quoted
 from conf.machine.cpu_environment import cpu_environment
 from conf.runtime.errors import QuorumError
 from conf.runtime.logged_process import RunFailed

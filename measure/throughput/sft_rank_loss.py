@@ -13,7 +13,7 @@ from typing import Any
 
 import psutil
 
-from conf.loading.load import quoted
+from conf.loading.quoting import quoted
 from conf.runtime.logged_process import RunFailed
 from measure.hosts.cluster import Cluster
 from measure.hosts.network import Host, open_network

@@ -3,7 +3,8 @@
 from collections.abc import Sequence
 from pathlib import Path
 
-from conf.loading.load import load, quoted
+from conf.loading.load import load
+from conf.loading.quoting import quoted
 from conf.runtime.errors import ConfigError
 from conf.runtime.logged_process import RunFailed, run_process
 from conf.runtime.processes import module_command

@@ -11,7 +11,7 @@ from importlib.metadata import distribution
 from pathlib import Path
 from typing import Any
 
-from conf.loading.load import quoted
+from conf.loading.quoting import quoted
 from conf.runtime.errors import QuorumError
 from conf.runtime.output import replace_text
 from records.files import read_rows

@@ -20,7 +20,8 @@ Every workload runs on config.device, and config.settings apply to both trainers
 from dataclasses import dataclass, replace
 from pathlib import Path
 
-from conf.loading.load import load, quoted
+from conf.loading.load import load
+from conf.loading.quoting import quoted
 from conf.runtime.logged_process import RunFailed, run_process
 from conf.runtime.processes import module_command
 from conf.schema.data import DemoData

@@ -8,8 +8,8 @@ from pathlib import Path
 from pydantic import BaseModel
 
 from conf.hub_data import on_hub
-from conf.loading.load import quoted
 from conf.loading.own_files import read_command_line
+from conf.loading.quoting import quoted
 from conf.runtime.buckets import key_of
 from conf.runtime.errors import ConfigError
 from conf.schema.data import JsonlData

@@ -21,8 +21,9 @@ from collections.abc import Callable, Sequence
 from pathlib import Path
 
 from conf.command_line.arguments import parser
-from conf.loading.load import load, quoted
+from conf.loading.load import load
 from conf.loading.own_files import read_command_line
+from conf.loading.quoting import quoted
 from conf.loading.stray_words import YAML_SUFFIXES, refuse_stray_words
 from conf.runtime.buckets import bucket_key
 from conf.runtime.errors import ConfigError, QuorumError

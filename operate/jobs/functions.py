@@ -11,7 +11,7 @@ from pathlib import Path
 
 from conf.function_files import SENT_FOLDER, list_sources
 from conf.functions import FunctionSpec
-from conf.loading.load import quoted
+from conf.loading.quoting import quoted
 from conf.runtime.errors import ConfigError
 
 Code = Sequence[tuple[str, FunctionSpec]]

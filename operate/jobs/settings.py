@@ -7,8 +7,9 @@ from pathlib import Path
 from typing import Self
 
 from conf.functions import list_code
-from conf.loading.load import load, name_experiment, quoted
+from conf.loading.load import load, name_experiment
 from conf.loading.own_data import IMPLIED, OWN_DATA_LARGE, choose_experiment, typed_values
+from conf.loading.quoting import quoted
 from conf.loading.settings_file import settings
 from conf.paths import absolute, relative_paths, runs_bucket
 from conf.runtime.errors import ConfigError

@@ -13,8 +13,8 @@ from collections import Counter
 from collections.abc import Sequence
 from dataclasses import dataclass, field
 
-from conf.loading.load import quoted
 from conf.loading.options import flat
+from conf.loading.quoting import quoted
 from conf.runtime.errors import QuorumError
 from conf.schema.root import TrainConfig
 from records.notices.advice import advise_form

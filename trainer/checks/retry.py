@@ -14,8 +14,8 @@ from typing import Any
 
 from omegaconf import OmegaConf
 
-from conf.loading.load import quoted
 from conf.loading.own_data import USUAL
+from conf.loading.quoting import quoted
 from conf.runtime.output import replace_text, write_folder
 from conf.schema.root import TrainConfig
 from records.files import read_rows

@@ -20,8 +20,8 @@ class Additions:
         self._gains = np.array([fit.gains for fit in padded]).reshape(self.count, longest, words).max(axis=1)
 
     def score(self, fits: Sequence[Fit]) -> NDArray[np.float64]:
-        """The score of `fit | a | b | ...` for each of `fits` and each alternative: [fits, alternatives]. The terms
-        are added in the order of `|`, so that equal scores stay equal.
+        """The score of `fit | a | b | ...` for each of `fits` and each alternative: [fits, alternatives]. It may
+        differ from that of `|` in the last bits, because Python's `sum` of floats compensates for rounding.
         """
         costs = np.array([[fit.cost] for fit in fits])
         for added in self._costs.T:

@@ -20,7 +20,7 @@ from argparse import ArgumentParser, Namespace, RawDescriptionHelpFormatter
 from collections.abc import Sequence
 from pathlib import Path
 
-from conf.loading.load import quoted
+from conf.loading.quoting import quoted
 from conf.runtime.errors import QuorumError
 from conf.runtime.processes import module_command
 from conf.runtime.terminal import tell_errors

@@ -12,7 +12,7 @@ from collections.abc import Sequence
 from dataclasses import asdict
 from pathlib import Path
 
-from conf.loading.load import quoted
+from conf.loading.quoting import quoted
 from conf.runtime.output import replace_text
 from conf.runtime.terminal import tell_errors
 from measure.chaos.ledgers import Consumed, account, read_ledger

@@ -12,7 +12,8 @@ from pydantic import BaseModel
 
 import conf.schema
 from conf.command_line.cli import run_entrypoint
-from conf.loading.load import load, quoted, to_yaml
+from conf.loading.load import load, to_yaml
+from conf.loading.quoting import quoted
 from conf.paths import absolute, kinds, relative_paths
 from conf.runtime.errors import ConfigError
 from conf.schema.base import Kind, Section

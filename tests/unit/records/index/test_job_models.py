@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from conf.loading.load import quoted
+from conf.loading.quoting import quoted
 from operate.jobs.service.messages import Order
 from records.index.__main__ import main
 from records.run_index import RunIndex
