@@ -16,10 +16,13 @@ from omegaconf.errors import OmegaConfBaseException
 
 from conf.loading.effects import EXPERIMENT, Written
 from conf.loading.options import FOLDER
+from conf.machine.cgroups import count_cores
 from conf.machine.processor import choose_dtype
 from conf.prompt_limits import LONG_PROMPT, USUAL_PROMPT
 
 _DTYPES = ("learner.dtype", "rollout.engine.dtype", "engine.dtype")
+MOST_ENGINE_THREADS = 8
+"""A pass waits for its slowest thread and reads all weights, so many more threads would mostly wait."""
 
 
 def _by_model(tiny: float, pretrained: float, *, _root_: DictConfig) -> float:
@@ -59,6 +62,20 @@ def _long_prompt(*, _root_: DictConfig) -> int:
     return USUAL_PROMPT if is_tight else LONG_PROMPT
 
 
+def _share_of_cores(*, _root_: DictConfig) -> int:
+    """Resolves ${share_of_cores:} in the YAML file of a command without a learner: this machine's cores for each of its
+    engines. It is 1 on a GPU, and on a cluster, whose cores are shared.
+    """
+    read = partial(OmegaConf.select, _root_)
+    workers = read("workers", default=1)
+    is_local_cpu = read("cluster.address") is None and read("cluster.accelerator") != "gpu"
+    # Another value of `workers` is reported by the schema.
+    if not is_local_cpu or not isinstance(workers, int) or workers < 1:
+        return 1
+    return max(1, min(MOST_ENGINE_THREADS, count_cores() // workers))
+
+
+OmegaConf.register_new_resolver("share_of_cores", _share_of_cores, replace=True)
 OmegaConf.register_new_resolver("long_prompt", _long_prompt, replace=True)
 OmegaConf.register_new_resolver("one_sequence_or", _one_sequence_or, replace=True)
 OmegaConf.register_new_resolver("by_model", _by_model, replace=True)
