@@ -13,7 +13,7 @@ from collections.abc import Callable, Iterator, Sequence
 from difflib import get_close_matches
 from functools import lru_cache
 from os.path import commonprefix
-from typing import Literal, NamedTuple
+from typing import NamedTuple
 from unicodedata import combining, normalize
 
 from querying.carriers import SqlTask, Value
@@ -52,21 +52,6 @@ class _Mention(NamedTuple):
     cells: list[_Cell]
 
 
-class CellMatch(NamedTuple):
-    """A condition of the hint."""
-
-    column: DescribedColumn
-    said: str
-    """The question's words for it, in lower case and without accents."""
-    sign: Literal["=", "LIKE"]
-    value: Value
-    """The cell, or for LIKE the text that the cells contain."""
-
-    def write_test(self, quote_text: Callable[[str], str]) -> str:
-        """Returns what follows the column in the condition."""
-        return f"{self.sign} {literal(f'%{self.value}%' if self.sign == 'LIKE' else self.value, quote_text)}"
-
-
 class NamedCells:
     """Keeps the cells of the databases that were last asked about."""
 
@@ -75,20 +60,15 @@ class NamedCells:
 
     def hint(self, task: SqlTask, columns: Described, quoted: Quoted) -> str:
         """Returns one line, or '' if the question names no cell. Raises DatabaseUnreadable."""
+        index = self._index_of(task.databases[0], task.dialect, columns)
+        said = [index.respell(word) for word in _split(task.question)]
         tables: dict[str, list[str]] = defaultdict(list)
-        for match in self.find(task, columns):
-            test = match.write_test(dialect_of(task).quote_text)
-            tables[quoted(match.column.table)].append(f"{quoted(match.column.name)} {test}")
+        for mention in _choose(list(index.find(said))):
+            column = mention.cells[0].column
+            if test := _write_test(mention, said, dialect_of(task).quote_text):
+                tables[quoted(column.table)].append(f"{quoted(column.name)} {test}")
         lists = [f"{table}: {', '.join(dict.fromkeys(conditions))}" for table, conditions in tables.items()]
         return f"use {'; '.join(lists)}" if lists else ""
-
-    def find(self, task: SqlTask, columns: Described) -> list[CellMatch]:
-        """Returns the conditions in the order of the question. Raises DatabaseUnreadable."""
-        index = self._index_of(task.databases[0], task.dialect, columns)
-        typed = _find_words(task.question)
-        said = [index.respell(_normalise(word)) for word in typed]
-        matches = (_match_cells(mention, typed, said) for mention in _choose(list(index.find(said))))
-        return [match for match in matches if match]
 
 
 class _CellIndex:
@@ -141,13 +121,9 @@ class _CellIndex:
         return len(own) + has_capital >= SHORTEST_PART
 
 
-def _find_words(text: str) -> list[str]:
-    plain = "".join(letter for letter in normalize("NFKD", text) if not combining(letter))
-    return _WORD.findall(plain.casefold())
-
-
 def _split(text: str) -> tuple[str, ...]:
-    return tuple(map(_normalise, _find_words(text)))
+    plain = "".join(letter for letter in normalize("NFKD", text) if not combining(letter))
+    return tuple(map(_normalise, _WORD.findall(plain.casefold())))
 
 
 def _count_content(words: Sequence[str]) -> int:
@@ -193,19 +169,17 @@ def _choose(mentions: Sequence[_Mention]) -> list[_Mention]:
     return sorted(chosen[:MOST_CONDITIONS], key=lambda mention: mention.places.start)
 
 
-def _match_cells(mention: _Mention, typed: Sequence[str], said: Sequence[str]) -> CellMatch | None:
-    """Returns None if no short text finds the cells."""
-    words = " ".join(typed[place] for place in mention.places)
+def _write_test(mention: _Mention, said: Sequence[str], quote_text: Callable[[str], str]) -> str:
+    """Returns what follows the column in a condition, or '' if no short text finds the cells."""
     run = tuple(said[place] for place in mention.places)
     cell = max(mention.cells, key=lambda cell: cell.words == run)  # the scores 1-0 and 0-1 have the same words
-    if (mention.is_whole or len(mention.cells) == 1) and literal(cell.value):
-        return CellMatch(cell.column, words, "=", cell.value)
+    if (mention.is_whole or len(mention.cells) == 1) and (value := literal(cell.value, quote_text)):
+        return f"= {value}"
     text = str(cell.value)
     pieces = list(_WORD.finditer(text))
     runs = _find_runs([next(iter(_split(piece[0])), "") for piece in pieces], run)
     places = max(runs, key=len, default=range(0))
     for last in reversed(places):
-        part = text[pieces[places.start].start() : pieces[last].end()]
-        if literal(f"%{part}%"):
-            return CellMatch(cell.column, words, "LIKE", part)
-    return None
+        if pattern := literal(f"%{text[pieces[places.start].start() : pieces[last].end()]}%", quote_text):
+            return f"LIKE {pattern}"
+    return ""
