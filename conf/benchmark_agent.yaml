@@ -8,5 +8,5 @@ data:
 model:
   path: null
 sampling: {n: 4, max_tokens: 4096}
-engine: {dtype: auto, enforce_eager: "${by_device:true,false}", threads: "${share_of_cores:}"}
+engine: {dtype: auto, enforce_eager: "${by_device:true,false}", threads: auto}
 output: ???

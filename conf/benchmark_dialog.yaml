@@ -5,5 +5,5 @@ defaults:
   - cluster: local
   - _self_
 sampling: {n: 1, temperature: 0.0, greedy: false}
-engine: {dtype: auto, enforce_eager: "${by_device:true,false}", threads: "${share_of_cores:}"}
+engine: {dtype: auto, enforce_eager: "${by_device:true,false}", threads: auto}
 output: ???

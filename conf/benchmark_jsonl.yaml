@@ -6,5 +6,5 @@ defaults:
   - _self_
 data:
   questions: ???
-engine: {dtype: auto, enforce_eager: "${by_device:true,false}", threads: "${share_of_cores:}"}
+engine: {dtype: auto, enforce_eager: "${by_device:true,false}", threads: auto}
 output: ???

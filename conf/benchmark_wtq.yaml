@@ -5,5 +5,5 @@ defaults:
   - environment: none
   - cluster: local
   - _self_
-engine: {dtype: auto, enforce_eager: "${by_device:true,false}", threads: "${share_of_cores:}"}
+engine: {dtype: auto, enforce_eager: "${by_device:true,false}", threads: auto}
 output: ???

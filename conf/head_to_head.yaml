@@ -9,5 +9,5 @@ models: ???
 prompt: {thinking: false}
 # One greedy answer. These stand here, because a default of the whole section would end with the first setting in it.
 sampling: {n: 1, temperature: 0.0, max_tokens: 256, greedy: false}
-engine: {dtype: auto, enforce_eager: "${by_device:true,false}", threads: "${share_of_cores:}"}
+engine: {dtype: auto, enforce_eager: "${by_device:true,false}", threads: auto}
 output: ???

@@ -62,20 +62,6 @@ def _long_prompt(*, _root_: DictConfig) -> int:
     return USUAL_PROMPT if is_tight else LONG_PROMPT
 
 
-def _share_of_cores(*, _root_: DictConfig) -> int:
-    """Resolves ${share_of_cores:} in the YAML file of a command without a learner: this machine's cores for each of its
-    engines. It is 1 on a GPU, and on a cluster, whose cores are shared.
-    """
-    read = partial(OmegaConf.select, _root_)
-    workers = read("workers", default=1)
-    is_local_cpu = read("cluster.address") is None and read("cluster.accelerator") != "gpu"
-    # Another value of `workers` is reported by the schema.
-    if not is_local_cpu or not isinstance(workers, int) or workers < 1:
-        return 1
-    return max(1, min(MOST_ENGINE_THREADS, count_cores() // workers))
-
-
-OmegaConf.register_new_resolver("share_of_cores", _share_of_cores, replace=True)
 OmegaConf.register_new_resolver("long_prompt", _long_prompt, replace=True)
 OmegaConf.register_new_resolver("one_sequence_or", _one_sequence_or, replace=True)
 OmegaConf.register_new_resolver("by_model", _by_model, replace=True)
@@ -106,6 +92,7 @@ def compose_files(primary: str, prepared: Sequence[str]) -> Any:
         except OmegaConfBaseException as error:
             raise ConfigCompositionException(f"Error merging override {one.input_line}") from error
     _resolve_dtypes(composed)
+    _resolve_threads(composed)
     return composed
 
 
@@ -158,6 +145,20 @@ def _resolve_dtypes(composed: DictConfig) -> None:
         if read(name) == "auto":
             chosen = choose_dtype(read("cluster.accelerator") or "cpu", local=read("cluster.address") is None)
             OmegaConf.update(composed, name, chosen)
+
+
+def _resolve_threads(composed: DictConfig) -> None:
+    """Replaces engine.threads=auto, which only commands without a learner have. A cluster's cores are shared, so an
+    engine takes one there.
+    """
+    read = partial(OmegaConf.select, composed, throw_on_resolution_failure=False)
+    if read("engine.threads") != "auto":
+        return
+    threads, workers = 1, read("workers", default=1)
+    is_local_cpu = read("cluster.address") is None and read("cluster.accelerator") != "gpu"
+    if is_local_cpu and isinstance(workers, int) and workers > 0:  # the schema reports any other `workers`
+        threads = max(1, min(MOST_ENGINE_THREADS, count_cores() // workers))
+    OmegaConf.update(composed, "engine.threads", threads)
 
 
 @lru_cache(maxsize=64)

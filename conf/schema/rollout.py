@@ -85,8 +85,8 @@ class EngineConfig(Section):
     tensor_parallel_size: PositiveInt = 1
     """GPUs that share one engine."""
     threads: Annotated[PositiveInt, ON_CPU] = 1
-    """CPU only: threads of the engine's process. The engines of a benchmark on this machine divide its cores, and take
-    at most 8 each."""
+    """CPU only: threads of the engine's process. auto, only for a command without a learner: its engines divide this
+    machine's cores, and take at most 8 each. On a cluster they take 1."""
     fused_decoding: Annotated[
         bool,
         Needs("cluster.accelerator=cpu", off=False),

@@ -23,6 +23,7 @@ from conf.front import main
 from conf.loading.explain import dotted_keys, fields_at
 from conf.loading.load import load
 from conf.loading.options import FIRST_CHOICES, groups, preset, summaries
+from conf.machine.cgroups import count_cores
 from conf.machine.processor import choose_dtype
 from conf.schema.base import Needs
 from tests.support.commands.imports import SLOW
@@ -161,8 +162,9 @@ def test_the_defaults_shown_are_those_that_a_command_has(module: str, settings: 
             value = getattr(value, part, None) if value is not None else None
         given = any(one.startswith(f"{row.name}=") for one in settings)
         if row.takes and value is not None and not given:
-            automatic = row.name.endswith(".dtype") and row.default == "auto"
-            assert (choose_dtype("cpu") if automatic else row.default) == shown(value), row.name
+            automatic = {"dtype": choose_dtype("cpu"), "threads": str(min(count_cores(), 8))}
+            expected = automatic.get(row.name.split(".")[-1], "auto") if row.default == "auto" else row.default
+            assert expected == shown(value), row.name
             compared += 1
     assert compared > 5
 
