@@ -85,8 +85,8 @@ class EngineConfig(Section):
     tensor_parallel_size: PositiveInt = 1
     """GPUs that share one engine."""
     threads: Annotated[PositiveInt, ON_CPU] = 1
-    """CPU only: threads of the engine's process. auto, only for a command without a learner: its engines divide this
-    machine's cores, and take at most 8 each. On a cluster they take 1."""
+    """CPU only: threads of the engine's process. The benchmarks and `data teach` also take auto, which divides this
+    machine's cores among the engines, up to 8 for each. On a cluster (cluster.address), auto is 1."""
     fused_decoding: Annotated[
         bool,
         Needs("cluster.accelerator=cpu", off=False),
