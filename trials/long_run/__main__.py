@@ -6,67 +6,25 @@ trained twice, and compares the last 500 steps with steps 500 to 1,000.
 
 import json
 import sys
-import time
 from argparse import ArgumentParser
-from collections.abc import Sequence
-from dataclasses import asdict
 from pathlib import Path
 
 from conf.loading.quoting import quoted
 from conf.runtime.output import replace_text
 from conf.runtime.terminal import tell_errors
-from measure.chaos.ledgers import Consumed, account, read_ledger
+from measure.chaos.ledgers import read_ledger
 from measure.chaos.scene import TrainerRun, TrialFailed
 from measure.chaos.trial import TRAINER
-from records.files import Json, read_rows
+from records.files import read_rows
 from records.run.heldout import METRICS
 from records.run.run_folder import LEDGER
-from trials.long_run.usage import Usage, describe_steps, read_usage
+from trials.long_run.stops import STALL_S, count_groups, kill_and_resume, watch_to_the_end
+from trials.long_run.usage import describe_steps
 
 STEPS = 4000
 KILLED_AFTER = (130, 300)
 """The first lies between two checkpoints, and the second is where one is written."""
 EARLY, LATE = range(500, 1001), range(3500, STEPS + 1)
-READ_EVERY_S = 5.0
-STALL_S = 900.0
-
-
-def kill_and_resume(run: TrainerRun, step: int) -> list[Consumed]:
-    """Returns the ledger as the killed driver left it. Raises TrialFailed."""
-    run.until(lambda: run.step >= step, f"step {step}")
-    run.remember()
-    run.process.kill()
-    run.wait()
-    if left := run.left_behind():
-        raise TrialFailed(f"{len(left)} processes outlived the driver: {left[0]}")
-    ledger = read_ledger(run.folder / LEDGER)
-    run.start("resume=auto")
-    return ledger
-
-
-def watch_to_the_end(run: TrainerRun, file: Path) -> list[Usage]:
-    """Returns the readings, which `file` gets as they are taken. Raises TrialFailed."""
-    readings = []
-    with file.open("w", encoding="utf-8", buffering=1) as lines:
-        while run.exit_code is None and run.step < STEPS:
-            readings.append(read_usage(run))
-            lines.write(json.dumps(asdict(readings[-1])) + "\n")
-            time.sleep(READ_EVERY_S)
-    if code := run.wait():
-        raise TrialFailed(f"the run ended with exit code {code}: see {run.log}")
-    return readings
-
-
-def count_groups(ledger: Sequence[Consumed], before_kills: Sequence[Consumed]) -> Json:
-    """A group is lost if its position is unused, or has another question than it had before a kill."""
-    unused = set(range(STEPS)) - {entry.position for entry in ledger if not entry.unscorable}
-    compared = account([entry for entry in before_kills if entry.position not in unused], ledger, steps=STEPS)
-    return {
-        "groups": len(ledger),
-        "groups_trained": sum(entry.trained for entry in ledger),
-        "groups_lost": len(unused) + compared.groups_lost,
-        "groups_trained_twice": compared.groups_trained_twice,
-    }
 
 
 def run_trial(model: str, output: Path) -> int:
@@ -79,9 +37,9 @@ def run_trial(model: str, output: Path) -> int:
     with TrainerRun([*TRAINER, *settings], folder=output / "long", log=output / "long.log", limit_s=STALL_S) as run:
         run.start()
         before_kills = [entry for step in KILLED_AFTER for entry in kill_and_resume(run, step)]
-        readings = watch_to_the_end(run, output / "usage.jsonl")
+        readings = watch_to_the_end(run, output / "usage.jsonl", steps=STEPS)
     metrics = list(read_rows(run.folder / METRICS))
-    result = count_groups(read_ledger(run.folder / LEDGER), before_kills)
+    result = count_groups(read_ledger(run.folder / LEDGER), before_kills, positions=STEPS)
     result["early"] = describe_steps(EARLY, readings, metrics)
     result["late"] = describe_steps(LATE, readings, metrics)
     result["greedy_accuracy"] = {row["step"]: row["eval/greedy_ex"] for row in metrics if "eval/greedy_ex" in row}

@@ -1,0 +1,54 @@
+"""The count of a stopped run's groups and memory, and the questions of the trial of distillation."""
+
+import pytest
+
+from conf.runtime.errors import QuorumError
+from measure.chaos.ledgers import Consumed
+from querying.carriers import SqlTask
+from trials.answers_only.stopped import list_peaks
+from trials.answers_only.unanswered import list_lines
+from trials.long_run.stops import count_groups
+from trials.long_run.usage import Usage
+
+TASKS = [SqlTask(id=name, db_id="t", question=f"{name}?", gold_sqls=(), databases=("t.sqlite",)) for name in "ab"]
+
+
+def make_ledger(positions, task="q"):
+    return [Consumed(step=1 + position // 2, position=position, task=task, trained=True) for position in positions]
+
+
+@pytest.mark.parametrize(
+    ("ledger", "lost", "twice"),
+    [
+        (make_ledger([0, 1, 2, 3]), 0, 0),
+        (make_ledger([0, 1, 2]), 1, 0),
+        (make_ledger([0, 1, 2, 3, 3]), 0, 1),
+        (make_ledger([0, 1, 2, 3], task="another"), 2, 0),
+    ],
+)
+def test_groups_are_counted_in_steps_of_several(ledger, lost, twice):
+    counts = count_groups(ledger, make_ledger([0, 1]), positions=4)
+    assert (counts["groups_lost"], counts["groups_trained_twice"]) == (lost, twice)
+
+
+def test_each_ten_minutes_have_their_own_peak_of_memory():
+    sizes = [5.0] * 130
+    sizes[7], sizes[125] = 6.0, 5.5
+    readings = [
+        Usage(step=step, memory_gib=size, open_files=0, cpu_s=0, driver_cpu_s=0) for step, size in enumerate(sizes)
+    ]
+    assert list_peaks(readings) == [{"step": 119, "memory_gib": 6.0}, {"step": 129, "memory_gib": 5.5}]
+
+
+def test_a_student_gets_neither_an_answer_nor_a_query():
+    assert list_lines(TASKS[:1], None) == [{"id": "a", "question": "a?", "database": "t.sqlite"}]
+
+
+def test_the_control_gets_each_query_that_the_teacher_wrote():
+    lines = list_lines(TASKS, {"b": "SELECT 2", "a": " "})
+    assert [(line["id"], line["sql"]) for line in lines] == [("b", "SELECT 2")]
+
+
+def test_a_teachers_run_on_another_split_is_refused():
+    with pytest.raises(QuorumError, match=r"data\.split=train"):
+        list_lines(TASKS, {"c": "SELECT 3"})
