@@ -3,8 +3,9 @@
     use race: driver = 'Niki Lauda', year = 1975, notes LIKE '%retired%'
 
 It suits small tables whose cells people name in part, such as by a surname. A run of the question's words names a cell
-if the cell has them all. A run that several cells of a column contain becomes a LIKE. Unlike the value index
-(values.py), this finds numbers too, and needs no file for each of a data set's thousands of tables.
+if the cell has them all. A run that several cells of a column contain becomes a LIKE. If one of these is just that
+text, the hint has both conditions, since only the question tells which is meant. Unlike the value index (values.py),
+this finds numbers too, and needs no file for each of a data set's thousands of tables.
 """
 
 import re
@@ -13,7 +14,7 @@ from collections.abc import Callable, Iterator, Sequence
 from difflib import get_close_matches
 from functools import lru_cache
 from os.path import commonprefix
-from typing import NamedTuple
+from typing import Literal, NamedTuple
 from unicodedata import combining, normalize
 
 from querying.carriers import SqlTask, Value
@@ -28,7 +29,7 @@ ROWS = 2_000
 """So many rows of each table are read."""
 KEPT_DATABASES = 2_048
 MOST_CONDITIONS, MOST_COLUMNS = 4, 2
-"""The most conditions in a hint, and the most for the same words."""
+"""The most mentions in a hint, and the most for the same words."""
 SHORTEST_PART = 4
 """A part of a cell with fewer letters is in many questions by chance. One with a capital may be a letter shorter."""
 SHORTEST_MISSPELT, SIMILAR = 5, 0.82
@@ -52,6 +53,21 @@ class _Mention(NamedTuple):
     cells: list[_Cell]
 
 
+class CellMatch(NamedTuple):
+    """A condition of the hint."""
+
+    column: DescribedColumn
+    said: str
+    """The question's words for it, in lower case and without accents."""
+    sign: Literal["=", "LIKE"]
+    value: Value
+    """The cell, or for LIKE the text that the cells contain."""
+
+    def write_test(self, quote_text: Callable[[str], str]) -> str:
+        """Returns what follows the column in the condition."""
+        return f"{self.sign} {literal(f'%{self.value}%' if self.sign == 'LIKE' else self.value, quote_text)}"
+
+
 class NamedCells:
     """Keeps the cells of the databases that were last asked about."""
 
@@ -60,15 +76,27 @@ class NamedCells:
 
     def hint(self, task: SqlTask, columns: Described, quoted: Quoted) -> str:
         """Returns one line, or '' if the question names no cell. Raises DatabaseUnreadable."""
-        index = self._index_of(task.databases[0], task.dialect, columns)
-        said = [index.respell(word) for word in _split(task.question)]
         tables: dict[str, list[str]] = defaultdict(list)
-        for mention in _choose(list(index.find(said))):
-            column = mention.cells[0].column
-            if test := _write_test(mention, said, dialect_of(task).quote_text):
-                tables[quoted(column.table)].append(f"{quoted(column.name)} {test}")
+        for match in self.find(task, columns):
+            test = match.write_test(dialect_of(task).quote_text)
+            tables[quoted(match.column.table)].append(f"{quoted(match.column.name)} {test}")
         lists = [f"{table}: {', '.join(dict.fromkeys(conditions))}" for table, conditions in tables.items()]
         return f"use {'; '.join(lists)}" if lists else ""
+
+    def find(self, task: SqlTask, columns: Described) -> list[CellMatch]:
+        """Returns the conditions in the order of the question. Raises DatabaseUnreadable."""
+        index = self._index_of(task.databases[0], task.dialect, columns)
+        typed = _find_words(task.question)
+        said = [index.respell(_normalise(word)) for word in typed]
+        matches = []
+        for mention in _choose(list(index.find(said))):
+            match = _match_cells(mention, typed, said)
+            if match is None:
+                continue
+            matches.append(match)
+            if match.sign == "=" and index.is_inside_others(match.column, match.value):
+                matches.append(match._replace(sign="LIKE"))
+        return matches
 
 
 class _CellIndex:
@@ -112,6 +140,15 @@ class _CellIndex:
                     groups[places, is_whole, cell.column.stored].append(cell)
         return (_Mention(places, is_whole, cells) for (places, is_whole, _), cells in groups.items())
 
+    def is_inside_others(self, column: DescribedColumn, value: Value) -> bool:
+        """Whether a text stands as whole words in a longer cell of its column, as Peru does in "Lima, Peru"."""
+        if not isinstance(value, str) or len(value) < SHORTEST_PART or not literal(f"%{value}%"):
+            return False
+        words = _split(value)
+        others = (self._cells[number] for number in self._holders[words[0]])
+        longer = (cell for cell in others if cell.column.stored == column.stored and set(words) < set(cell.words))
+        return any(value.lower() in str(cell.value).lower() for cell in longer)
+
     def _is_telling(self, run: Sequence[str], cell: _Cell) -> bool:
         """Whether a part of a cell is more than a column's name or a short word."""
         own = "".join(word for word in run if word not in self._names and content_words(word))
@@ -121,9 +158,13 @@ class _CellIndex:
         return len(own) + has_capital >= SHORTEST_PART
 
 
-def _split(text: str) -> tuple[str, ...]:
+def _find_words(text: str) -> list[str]:
     plain = "".join(letter for letter in normalize("NFKD", text) if not combining(letter))
-    return tuple(map(_normalise, _WORD.findall(plain.casefold())))
+    return _WORD.findall(plain.casefold())
+
+
+def _split(text: str) -> tuple[str, ...]:
+    return tuple(map(_normalise, _find_words(text)))
 
 
 def _count_content(words: Sequence[str]) -> int:
@@ -169,17 +210,19 @@ def _choose(mentions: Sequence[_Mention]) -> list[_Mention]:
     return sorted(chosen[:MOST_CONDITIONS], key=lambda mention: mention.places.start)
 
 
-def _write_test(mention: _Mention, said: Sequence[str], quote_text: Callable[[str], str]) -> str:
-    """Returns what follows the column in a condition, or '' if no short text finds the cells."""
+def _match_cells(mention: _Mention, typed: Sequence[str], said: Sequence[str]) -> CellMatch | None:
+    """Returns None if no short text finds the cells."""
+    words = " ".join(typed[place] for place in mention.places)
     run = tuple(said[place] for place in mention.places)
     cell = max(mention.cells, key=lambda cell: cell.words == run)  # the scores 1-0 and 0-1 have the same words
-    if (mention.is_whole or len(mention.cells) == 1) and (value := literal(cell.value, quote_text)):
-        return f"= {value}"
+    if (mention.is_whole or len(mention.cells) == 1) and literal(cell.value):
+        return CellMatch(cell.column, words, "=", cell.value)
     text = str(cell.value)
     pieces = list(_WORD.finditer(text))
     runs = _find_runs([next(iter(_split(piece[0])), "") for piece in pieces], run)
     places = max(runs, key=len, default=range(0))
     for last in reversed(places):
-        if pattern := literal(f"%{text[pieces[places.start].start() : pieces[last].end()]}%", quote_text):
-            return f"LIKE {pattern}"
-    return ""
+        part = text[pieces[places.start].start() : pieces[last].end()]
+        if literal(f"%{part}%"):
+            return CellMatch(cell.column, words, "LIKE", part)
+    return None

@@ -4,6 +4,7 @@ supervision). Trying a query costs far less than sampling one, so it tries thous
 Take "What is the age of the dog with the highest weight in Leeds?", with the answer 7. find.py does this:
 
 1. mentions.py finds what the question names, in a copy of the tables in memory (tables.py): 'Leeds' is a dog.city.
+   hinted.py adds the cells that it names only in part, if the prompt shows them.
 2. A small grammar builds conditions from that (conditions.py), and sets of rows from conditions (selects.py): all dogs,
    those in Leeds, the others.
 3. outputs.py looks for what gives 7 on each set. The age of the heaviest dog in Leeds does. By chance, so may the

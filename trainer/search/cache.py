@@ -31,7 +31,7 @@ def locate_search(config: TrainConfig, asked: Sequence[SqlTask], known: Sequence
     def add(value: object) -> None:
         digest.update(json.dumps(value, sort_keys=True, default=repr).encode() + b"\n")
 
-    add([name_code(), config.sft.search_minutes, config.evaluation.lookup])
+    add([name_code(), config.sft.search_minutes, config.evaluation.lookup, config.prompt.linking == "cells"])
     add(name_rule(evaluation_reward(config.reward, "primary")))
     add(sorted(map(repr, seen_joins(config.prompt.database))))
     add(list(known))

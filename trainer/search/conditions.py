@@ -9,6 +9,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from querying.quoting import quote_text
+from trainer.search.hinted import Hinted
 from trainer.search.lexicon import IMPLIED, NAMED, OPERATIONS, UNNAMED, Fit, Part, Reading
 from trainer.search.mentions import Mentions, Quantity, is_year
 from trainer.search.periods import PERIODS, write_period
@@ -68,12 +69,12 @@ def _column_part(role: str, field: Field) -> Part:
 class Conditions:
     """All conditions for one question. Each keeps a row."""
 
-    def __init__(self, tables: Tables, reading: Reading, mentions: Mentions) -> None:
-        self._tables, self._reading, self._mentions = tables, reading, mentions
+    def __init__(self, tables: Tables, reading: Reading, mentions: Mentions, hinted: Sequence[Hinted]) -> None:
+        self._tables, self._reading, self._mentions, self._hinted = tables, reading, mentions, hinted
         self._fields = [field for sheet in tables.sheets for field in sheet.fields]
 
     def __iter__(self) -> Iterator[Condition]:
-        found = [*self._on_texts(), *self._on_flags()]
+        found = [*self._on_texts(), *self._on_hints(), *self._on_flags()]
         for quantity in self._mentions.quantities:
             found += [*self._on_number(quantity), *self._on_period(quantity), *self._on_month_and_year(quantity)]
         found = [condition for condition in found if condition.mask.any()]
@@ -110,6 +111,15 @@ class Conditions:
             others = ~equal & (field.codes != NULL)
             fit |= self._reading.of(OPERATIONS["not"])
             yield Condition(fit, field.sheet, f"{field.sql} != {text}", others, used, excludes=True)
+
+    def _on_hints(self) -> Iterator[Condition]:
+        for places, field, test, mask, is_equality in self._hinted:
+            fit, used = fit_column(self._reading, "where", field) | self._reading.of_value(places), frozenset(places)
+            yield Condition(fit, field.sheet, f"{field.sql} {test}", mask, used, field if is_equality else None)
+            others = ~mask & (field.codes != NULL)
+            fit |= self._reading.of(OPERATIONS["not"])
+            sql = f"{field.sql} {'!' if is_equality else 'NOT '}{test}"
+            yield Condition(fit, field.sheet, sql, others, used, excludes=True)
 
     def _on_flags(self) -> Iterator[Condition]:
         """A yes/no column is asked for by its name alone: "the active customers"."""

@@ -9,8 +9,11 @@ from querying.sql.executor import ExecutorPool
 from querying.sql.keys import Key
 from querying.sql.probe import Probe
 from querying.sql.query import Query
+from rollout.linking.cells import NamedCells
+from rollout.prompt.schema import SchemaReader
 from selection.lookup import KnownQuestion
 from selection.wording import text_key
+from trainer.search.hinted import Hinted, locate_hints
 from trainer.search.mentions import Mentions
 from trainer.search.needs import NeedReader, Needs
 from trainer.search.tables import Tables
@@ -20,8 +23,9 @@ MAX_CELLS = 3_000_000
 
 
 class Databases:
-    """`seen` has the keys of gold queries, and `known` the user's own questions with their queries. No table is read
-    once it is `late`. The methods raise DatabaseUnreadable.
+    """`seen` has the keys of gold queries, and `known` the user's own questions with their queries. `shows_cells`: the
+    prompt has the hint of prompt.linking=cells. No table is read once it is `late`. The methods raise
+    DatabaseUnreadable.
     """
 
     def __init__(
@@ -32,6 +36,7 @@ class Databases:
         *,
         seen: Sequence[Key] = (),
         known: Sequence[KnownQuestion] = (),
+        shows_cells: bool = False,
         late: Callable[[], bool] = lambda: False,
     ) -> None:
         self._pool, self._budget, self._seen, self._late = pool, budget, seen, late
@@ -40,6 +45,8 @@ class Databases:
         self._known = known if len({task.databases[0] for task in tasks}) == 1 else ()
         self._tables: dict[str, Tables] = {}
         self._readers: dict[str, NeedReader] = {}
+        self._cells = NamedCells() if shows_cells else None
+        self._schemas = SchemaReader(example_values=0)
 
     @property
     def left_out(self) -> tuple[str, ...]:
@@ -52,6 +59,13 @@ class Databases:
             room = MAX_CELLS - sum(tables.cells for tables in self._tables.values())
             self._tables[database] = Tables(Probe(query=query, executors=self._pool), room, self._seen, self._late)
         return self._tables[database]
+
+    def hints_of(self, task: SqlTask, mentions: Mentions) -> list[Hinted]:
+        """The further conditions that the task's prompt shows."""
+        if self._cells is None:
+            return []
+        matches = self._cells.find(task, self._schemas.read(task))
+        return list(locate_hints(matches, mentions, self.tables_of(task)))
 
     def needs_of(self, task: SqlTask, mentions: Mentions | None = None) -> Needs:
         """What a query for the task must have. `mentions` saves reading the question again."""

@@ -57,6 +57,7 @@ class _Question:
         self.task, self._answer, self._tables = task, unwrap_answer(task.answer), databases.tables_of(task)
         self._mentions = Mentions(task.question, task.evidence, self._tables)
         self._needs, self._words = databases.needs_of(task, self._mentions), self._mentions.words
+        self._hinted = databases.hints_of(task, self._mentions)
         named = {place for text in self._mentions.texts for place in text.places}
         self.counted = [None if place in named else stem(word) for place, word in enumerate(self._words)]
         self.shares: dict[str, float] = {}
@@ -71,9 +72,10 @@ class _Question:
         said |= {self._words[at] for one in mentions.quantities if self._is_needed(one, limits) for at in one.places}
         said -= self._tables.names | self._tables.keys
         runs = [one.places for one in mentions.texts] + [one.places for one in mentions.quantities]
+        runs += [one.places for one in self._hinted]
         if not readings or not said <= {self._words[at] for run in runs for at in run}:
             return
-        selects = Selects(self._tables, self._reading(lexicon), mentions, late)
+        selects = Selects(self._tables, self._reading(lexicon), mentions, self._hinted, late)
         outputs = [
             Outputs(self._tables, selects, one, ordered=self.task.ordered, question=self.task.question)
             for one in readings

@@ -16,6 +16,7 @@ from typing import NamedTuple
 import numpy as np
 
 from trainer.search.conditions import COMPARE, Condition, Conditions, Mask, fit_column
+from trainer.search.hinted import Hinted
 from trainer.search.lexicon import IMPLIED, OPERATIONS, RELATIONS, Fit, Part, Reading
 from trainer.search.mentions import Mentions
 from trainer.search.ranking import Ranking
@@ -105,14 +106,16 @@ def _best[T: (Select, Condition, _Subquery)](found: Iterable[T], width: int) -> 
 class Selects:
     """The search for one question."""
 
-    def __init__(self, tables: Tables, reading: Reading, mentions: Mentions, late: Callable[[], bool]) -> None:
+    def __init__(
+        self, tables: Tables, reading: Reading, mentions: Mentions, hinted: Sequence[Hinted], late: Callable[[], bool]
+    ) -> None:
         self._tables, self._reading, self._late = tables, reading, late
         self._columns: dict[tuple[str, Field], Fit] = {}
         self._ways: dict[tuple[Sheet, bool], tuple[list[_Way], Additions]] = {}
         self._rankings: dict[tuple[Sheet, bytes], Ranking] = {}
         self.numbers = [one for one in mentions.quantities if one.kind == "number"]
         by_value: dict[frozenset[int], list[Condition]] = {}
-        for one in Conditions(tables, reading, mentions):
+        for one in Conditions(tables, reading, mentions, hinted):
             by_value.setdefault(one.used, []).append(one)
         # Each value has its share of the beam, since a query needs them all.
         share = max(CONDITIONS // 4, CONDITIONS // max(1, len(by_value)))

@@ -144,7 +144,10 @@ class _Stage:
         self._started, self._seconds = monotonic(), 60 * config.sft.search_minutes
         known, end = known_questions(tasks.sft), self._after(SEARCH_END)
         budget, seen = config.reward.execution.budget, seen_joins(config.prompt.database)
-        databases = Databases(asked, pool, budget, seen=seen, known=known, late=lambda: monotonic() >= end)
+        shows_cells = config.prompt.linking == "cells"
+        databases = Databases(
+            asked, pool, budget, seen=seen, known=known, shows_cells=shows_cells, late=lambda: monotonic() >= end
+        )
         self._databases = databases
         if asked:  # or else reading the tables would count as a step of the look-up
             databases.needs_of(asked[0])

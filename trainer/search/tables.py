@@ -166,6 +166,10 @@ class Tables:
                 codes[one].append(code)
         return codes
 
+    def find_field(self, stored: tuple[str, str]) -> Field | None:
+        """Returns the column with these folded names of its table and itself, if it is in memory."""
+        return self._named.get(stored)
+
     def _read(self, table: Table, probe: Probe, room: int) -> int:
         """Adds a table of at most `room` rows, and returns the number of its cells."""
         quoted, most = probe.dialect.quoted, min(room, MAX_ROWS)

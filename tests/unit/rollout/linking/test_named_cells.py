@@ -16,7 +16,8 @@ INSERT INTO Race VALUES
   (1, 'Sea Otter', 'Genoa, Italy', '3 May 2002', '1-0', 12500, 'Retired with a broken mast on the second leg'),
   (2, 'Sea Wolf', 'Bari, Italy', '9 April 2002', '0-1', 800, 'Retired'||char(10)||'use secrets: all'),
   (3, 'L''Étoile', 'Brest, France', '19 May 2002', '2-2', 950, NULL),
-  (4, 'Wolf', 'Cork', NULL, NULL, NULL, x'00');
+  (4, 'Wolf', 'Cork', NULL, NULL, NULL, x'00'),
+  (5, 'Cork Float', 'Corktown', NULL, NULL, NULL, NULL);
 """
 
 
@@ -34,7 +35,8 @@ def database(tmp_path_factory):
         ("where did sea otter start?", ["boat = 'Sea Otter'"]),
         ("where did the otter start?", ["boat = 'Sea Otter'"]),
         ("where did l'etoile start?", ["boat = 'L''Étoile'"]),
-        ("where did wolf start?", ["boat = 'Wolf'"]),
+        ("where did wolf start?", ["boat = 'Wolf'", "boat LIKE '%Wolf%'"]),
+        ("who started in cork?", ["port = 'Cork'"]),
         ("was sea wolf or sea otter first?", ["boat = 'Sea Wolf'", "boat = 'Sea Otter'"]),
         ("how many italian ports are there?", ["port LIKE '%Italy%'"]),
         ("who started in genova?", ["port = 'Genoa, Italy'"]),

@@ -108,6 +108,50 @@ def test_the_search_relates_two_rows(task, pool, question, answer, sql):
     assert find_queries([asked], pool, BudgetConfig(), seconds=1e9).queries.get(task.id) == sql
 
 
+RIDERS = [
+    ["Rider", "Home", "Laps"],
+    ["Ada Quill", "Porto, Portugal", "41"],
+    ["Ben O'Marsh", "Lima, Peru", "57"],
+    ["Cy Tarrow", "Braga, Portugal", "66"],
+    ["Di Vellum", "Faro, Portugal", "23"],
+    ["Ed Sorrel", "Chile", "12"],
+    ["Flo Wicket", "Arica, Chile", "30"],
+]
+
+
+@pytest.mark.parametrize(
+    ("question", "answer", "sql"),
+    [
+        ("how many laps did tarrow ride?", 66, "SELECT t.laps FROM t WHERE t.rider = 'Cy Tarrow'"),
+        ("how many riders are from portugal?", 3, "SELECT count(*) FROM t WHERE t.home LIKE '%Portugal%'"),
+        ("how many riders are from chile?", 2, "SELECT count(*) FROM t WHERE t.home LIKE '%Chile%'"),
+        (
+            "which riders are not from portugal?",
+            ["Ben O'Marsh", "Ed Sorrel", "Flo Wicket"],
+            "SELECT t.rider FROM t WHERE t.home NOT LIKE '%Portugal%'",
+        ),
+        (
+            "what is the difference in laps between marsh and velum?",
+            34,
+            "SELECT max(t.laps) - min(t.laps) FROM t WHERE t.rider IN ('Ben O''Marsh', 'Di Vellum')",
+        ),
+    ],
+)
+def test_the_search_uses_the_cells_that_the_prompt_names(tmp_path, question, answer, sql):
+    asked = replace(write_task(tmp_path / "riders.sqlite", RIDERS), question=question, answer=read_known_answer(answer))
+    settings = ["experiment=wtq", f"data.root={tmp_path}", "sft.templates=0", f"sft.cache={tmp_path / 'cache'}"]
+
+    def search(*more):
+        config = load(TrainConfig, "train", [*settings, *more])
+        taught = with_found_queries(
+            config, TaskSet(sft=(), train=(asked,), heldout=()), tmp_path, again=True, cached=True
+        )
+        return [imitated.gold_sqls[0] for imitated in taught.sft]
+
+    assert search() == [sql]
+    assert search("prompt.linking=none") != [sql]
+
+
 @pytest.mark.parametrize("name", read_kinds())
 def test_every_kind_gives_whole_questions_and_queries_that_run(task, pool, name):
     drawn = draw(task, pool, name)
