@@ -65,7 +65,8 @@ class CellMatch(NamedTuple):
 
     def write_test(self, quote_text: Callable[[str], str]) -> str:
         """Returns what follows the column in the condition."""
-        return f"{self.sign} {literal(f'%{self.value}%' if self.sign == 'LIKE' else self.value, quote_text)}"
+        operand = f"%{self.value!s}%" if self.sign == "LIKE" else self.value
+        return f"{self.sign} {literal(operand, quote_text)}"
 
 
 class NamedCells:
