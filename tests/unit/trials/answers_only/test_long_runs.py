@@ -1,10 +1,11 @@
-"""The count of a stopped run's groups and memory, and the questions of the trial of distillation."""
+"""A stopped run's groups and memory, the curves, and the questions of the trial of distillation."""
 
 import pytest
 
 from conf.runtime.errors import QuorumError
 from measure.chaos.ledgers import Consumed
 from querying.carriers import SqlTask
+from trials.answers_only.curve import draw_curves, list_points
 from trials.answers_only.stopped import list_peaks
 from trials.answers_only.unanswered import list_lines
 from trials.long_run.stops import count_groups
@@ -52,3 +53,11 @@ def test_the_control_gets_each_query_that_the_teacher_wrote():
 def test_a_teachers_run_on_another_split_is_refused():
     with pytest.raises(QuorumError, match=r"data\.split=train"):
         list_lines(TASKS, {"c": "SELECT 3"})
+
+
+def test_a_curve_has_the_minutes_of_the_rows_with_its_metric():
+    rows = [{"perf/elapsed_s": 30.0, "eval/greedy_ex": 0.5}, {"perf/elapsed_s": 60.0, "policy/entropy": 0.2}]
+    assert list_points(rows, "eval/greedy_ex") == [(0.5, 0.5)]
+    assert draw_curves({"GRPO": rows, "SFT": rows[:1]}, "").count('class="line"') == 3
+    with pytest.raises(QuorumError, match="policy/entropy"):
+        draw_curves({"SFT": rows[:1]}, "")
