@@ -54,8 +54,10 @@ FINER_SMALL = (
 )
 WTQ = (
     *("experiment=wtq", "model.starter=null", "sft.enabled=false"),
-    *("evaluation.after=false", "checkpoint.every=0", "checkpoint.last=false"),
+    *("rollout.sampling.temperature=1", "learner.learning_rate=2e-4"),
+    *("evaluation.every=0", "evaluation.after=false", "checkpoint.every=0", "checkpoint.last=false"),
 )
+"""Temperature and rate decide how many groups are trained, so both sides get the same ones."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)

@@ -33,7 +33,7 @@ reward:
 rollout:
   workers: 1
   group_size: 8
-  sampling: {temperature: 1.0, max_tokens: 96}
+  sampling: {temperature: 1.1, max_tokens: 96}
   engine: {dtype: "${by_device:float32,auto}", kv_cache_gib: 1.0, threads: 2}
   # An update in the middle of a batch would make the engine read its prompts and completions again.
   in_flight: ${by_device:wait,keep}
@@ -43,12 +43,13 @@ learner:
   micro_batch_tokens: ${by_device:2048,8192}
   frozen: [embeddings, mlp]
   frozen_layers: 8
-  learning_rate: 2.0e-4
+  learning_rate: 7.0e-5
   schedule: linear
   warmup_steps: 3
 pipeline:
-  steps: 58
+  # One pass over the questions.
+  steps: 354
   prompts_per_step: 32
   max_staleness: ${by_device:1,0}
-evaluation: {every: 0, n: 0, tasks: 500}
+evaluation: {every: 118, n: 0, tasks: 500}
 checkpoint: {every: 25, keep: 1}

@@ -35,7 +35,7 @@ def draw_curves(runs: Mapping[str, Sequence[Json]], note: str) -> str:
         series = tuple(Series(label=name, points=line, window=window) for name, line in points.items() if line)
         if not series:
             raise QuorumError(f"no run has the metric {metric}")
-        charts.append(draw(Chart(title=title, unit=unit, series=series, x="minute")))
+        charts.append(draw(Chart(title=title, unit=unit, series=series, x="min")))
     return picture(charts, title="Learning from answers alone, on WikiTableQuestions", note=note, columns=len(charts))
 
 
