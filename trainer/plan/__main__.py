@@ -43,6 +43,7 @@ from trainer.plan.machine import assumed, here
 from trainer.plan.movable import check_movable
 from trainer.plan.recipe import check_chosen_recipe, find_misfits
 from trainer.plan.refusal import checked_plan
+from trainer.plan.samples import describe_samples
 from trainer.plan.scaling import scaled
 from trainer.plan.stages import without_skipped_sft
 from trainer.plan.subject import describe_training
@@ -62,6 +63,8 @@ from trainer.resuming.saved_settings import with_saved_settings
 from trainer.sft.own_code import check_own_code
 
 MACHINE = ("plan.gpu_memory_gib", "plan.node_memory_gib", "cluster.gpus_per_node", "cluster.nodes")
+WITH_ANSWERS = ("jsonl", "wtq")
+"""The kinds of data whose questions may have an answer in place of a query."""
 
 
 def _plan(config: TrainConfig) -> int:
@@ -70,9 +73,9 @@ def _plan(config: TrainConfig) -> int:
         config = with_saved_division(with_saved_settings(absolute(config, Path.cwd()), settings))
     with listening(Lines(say)):
         folder = local_folder(config.model.path) if config.model.type == "pretrained" else None
-    tasks, may_skip = None, config.sft.enabled and config.data.type == "jsonl"  # its questions may have answers alone
+    tasks, may_skip = None, config.sft.enabled and config.data.type in WITH_ANSWERS
     code = describe_own_code(config.environment)
-    if may_skip or code or config.cluster.accelerator == "gpu":
+    if config.data.type in WITH_ANSWERS or code or config.cluster.accelerator == "gpu":
         with suppress(QuorumError):  # a plan is also made without data
             tasks = load_tasks(config.data, unlabelled=config.algo.teacher is not None)
             config = without_skipped_sft(config, tasks) if may_skip else config
@@ -104,8 +107,10 @@ def _plan(config: TrainConfig) -> int:
     if idle := describe_idle(config, plan):
         sys.stdout.write(f"{idle}\n")
     sys.stdout.write(f"{transport(config, shape)}\n{describe_disk(config, shape)}\n\n")
+    if tasks is not None:
+        sys.stdout.write(describe_samples(config, tasks))
     if plan.cost is None:
-        sys.stdout.write(f"{describe_duration(config, shape, folder or _find_downloaded(config))}\n")
+        sys.stdout.write(f"{describe_duration(config, shape, folder or _find_downloaded(config), tasks)}\n")
     else:
         sys.stdout.write(cost(config, plan, None if tasks is None else len(tasks.heldout)))
         sys.stdout.write(describe_sft_cost(config, plan, None if tasks is None else len(tasks.sft)))

@@ -9,6 +9,8 @@ from pathlib import Path
 import pytest
 
 import trainer.plan.__main__
+from tests.support.databases.wtq import write_wtq
+from trainer.plan.samples import MEASURED
 
 SPIDER = "experiment=finer_3b_spider"
 ONE_HOST = "cluster=split pipeline.prompts_per_step=8 learner.ranks=4 rollout.workers=4"
@@ -93,3 +95,30 @@ def test_adapters_travel_alone_unless_the_user_asks_for_nccl(monkeypatch, capsys
     assert f"an update: {update}" in said
     assert re.search(f"learner rank 0 .*{place}", said)
     assert ("chunks to receive" in said) == ("NCCL" in update)
+
+
+@pytest.mark.parametrize(
+    ("settings", "planned"),
+    [
+        ("", "90,624 samples"),
+        ("pipeline.steps=10 pipeline.prompts_per_step=5", "400 samples"),
+        ("evaluation.patience=2", "at most 90,624 samples"),
+        ("pipeline.minutes=30", "the samples that fit into pipeline.minutes=30"),
+        ("cluster=single_gpu", "90,624 samples"),
+    ],
+)
+def test_a_run_on_answers_alone_is_told_its_samples(tmp_path, monkeypatch, capsys, settings, planned):
+    assert run_plan(f"experiment=wtq data.root={write_wtq(tmp_path)} {settings}", monkeypatch) == 0
+    said = capsys.readouterr().out
+    assert f"GRPO gets {planned}, and a pass over the 20 questions takes 160\n{MEASURED}\n" in said
+
+
+@pytest.mark.parametrize(("with_sql", "is_told"), [(1, True), (2, False)])
+def test_the_samples_are_told_only_if_most_questions_have_no_query(tmp_path, monkeypatch, capsys, with_sql, is_told):
+    (tmp_path / "dogs.sql").write_text("CREATE TABLE dog (age INTEGER); INSERT INTO dog VALUES (3);")
+    labels = [{"sql": "SELECT age FROM dog"}] * with_sql + [{"answer": 3}] * (4 - with_sql)
+    lines = [{"question": f"How old is dog {n}?", "database": "dogs.sql"} | label for n, label in enumerate(labels)]
+    (tmp_path / "train.jsonl").write_text("\n".join(map(json.dumps, lines)))
+    line = f"experiment=grpo model=smollm2_135m data.train={tmp_path / 'train.jsonl'}"
+    assert run_plan(line, monkeypatch) == 0
+    assert (MEASURED in capsys.readouterr().out) is is_told
