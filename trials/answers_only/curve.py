@@ -28,7 +28,10 @@ def list_points(rows: Sequence[Json], metric: str) -> list[tuple[float, float]]:
 
 
 def draw_curves(runs: Mapping[str, Sequence[Json]], note: str) -> str:
-    """`runs` has the rows of each run's metrics. Raises QuorumError if none has one of the metrics."""
+    """`runs` has the rows of each run's metrics. Raises QuorumError for a run or a chart without a point."""
+    for name, rows in runs.items():
+        if not any(list_points(rows, metric) for metric in PANELS):
+            raise QuorumError(f"{name}: the folder of a run with {' or '.join(PANELS)} is expected")
     charts = []
     for metric, (title, unit, window) in PANELS.items():
         points = {name: list_points(rows, metric) for name, rows in runs.items()}

@@ -12,6 +12,7 @@ from itertools import batched
 from pathlib import Path
 
 from conf.loading.load import load
+from conf.runtime.errors import QuorumError
 from conf.runtime.output import refuse_existing, replace_text
 from conf.runtime.terminal import tell_errors
 from conf.schema.root import TrainConfig
@@ -24,6 +25,7 @@ from trials.long_run.stops import READ_EVERY_S, STALL_S, count_groups, kill_and_
 from trials.long_run.usage import Usage
 
 WINDOW_S = 600
+STEPS_PAST_CHECKPOINT = 3
 
 
 def list_peaks(readings: Sequence[Usage]) -> list[Json]:
@@ -35,16 +37,29 @@ def list_peaks(readings: Sequence[Usage]) -> list[Json]:
     ]
 
 
+def choose_kills(config: TrainConfig) -> tuple[int, int]:
+    """One step between two checkpoints, and one at which a checkpoint is written. Raises QuorumError if the run has
+    no such steps, or if its groups cannot be counted in advance.
+    """
+    pipeline, every = config.pipeline, config.checkpoint.every
+    if config.sft.enabled:
+        raise QuorumError("an SFT stage has no ledger: train it first, and write sft.enabled=false")
+    if config.algo.resample or pipeline.minutes is not None or config.evaluation.patience is not None:
+        raise QuorumError("algo.resample, pipeline.minutes and evaluation.patience change the number of groups")
+    killed_after = (every + STEPS_PAST_CHECKPOINT, 2 * every)
+    if not killed_after[0] < killed_after[1] < pipeline.steps:
+        raise QuorumError(f"checkpoint.every must be above {STEPS_PAST_CHECKPOINT}, and below half of pipeline.steps")
+    return killed_after
+
+
 def run_trial(settings: Sequence[str]) -> Json:
     """Raises QuorumError."""
     config = load(TrainConfig, "train", list(settings))
+    killed_after, steps = choose_kills(config), config.pipeline.steps
     folder = Path(config.run.dir, config.run.name)
     refuse_existing("run.name", folder)
     folder.parent.mkdir(parents=True, exist_ok=True)
-    steps, every = config.pipeline.steps, config.checkpoint.every
-    # One kill comes between two checkpoints, and one while a checkpoint is written.
-    killed_after = (every + 3, 2 * every)
-    with TrainerRun([*TRAINER, *settings], folder=folder, log=folder.with_suffix(".log"), limit_s=STALL_S) as run:
+    with TrainerRun([*TRAINER, *settings], folder=folder, log=Path(f"{folder}.log"), limit_s=STALL_S) as run:
         run.start()
         before_kills = [entry for step in killed_after for entry in kill_and_resume(run, step)]
         readings = watch_to_the_end(run, folder / "usage.jsonl", steps=steps)

@@ -42,7 +42,11 @@ def main() -> int:
     if options.teacher:
         verdicts = read_run(options.teacher).verdicts.values()
         queries = {verdict["question_id"]: verdict["sql"] for verdict in verdicts}
-    write_lines(options.output, list_lines(load_tasks(WtqData(root=options.root)).train, queries))
+    lines = list_lines(load_tasks(WtqData(root=options.root)).train, queries)
+    try:
+        write_lines(options.output, lines)
+    except OSError as error:
+        raise QuorumError(f"{options.output} cannot be written: {error.strerror}") from error
     return 0
 
 

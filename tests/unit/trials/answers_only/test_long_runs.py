@@ -2,11 +2,13 @@
 
 import pytest
 
+from conf.loading.load import load
 from conf.runtime.errors import QuorumError
+from conf.schema.root import TrainConfig
 from measure.chaos.ledgers import Consumed
 from querying.carriers import SqlTask
 from trials.answers_only.curve import draw_curves, list_points
-from trials.answers_only.stopped import list_peaks
+from trials.answers_only.stopped import choose_kills, list_peaks
 from trials.answers_only.unanswered import list_lines
 from trials.long_run.stops import count_groups
 from trials.long_run.usage import Usage
@@ -61,3 +63,26 @@ def test_a_curve_has_the_minutes_of_the_rows_with_its_metric():
     assert draw_curves({"GRPO": rows, "SFT": rows[:1]}, "").count('class="line"') == 3
     with pytest.raises(QuorumError, match="policy/entropy"):
         draw_curves({"SFT": rows[:1]}, "")
+
+
+def test_a_run_without_metrics_does_not_vanish_from_the_picture():
+    rows = [{"perf/elapsed_s": 30.0, "eval/greedy_ex": 0.5, "policy/entropy": 0.2}]
+    with pytest.raises(QuorumError, match="control: the folder of a run"):
+        draw_curves({"GRPO": rows, "control": []}, "")
+
+
+def load_recipe(*settings):
+    return load(TrainConfig, "train", ["experiment=wtq", "data.root=wtq", "sft.enabled=false", *settings])
+
+
+def test_one_kill_lies_between_checkpoints_and_one_at_a_checkpoint():
+    assert choose_kills(load_recipe()) == (28, 50)
+
+
+@pytest.mark.parametrize(
+    "setting",
+    ["sft.enabled=true", "algo.resample=true", "pipeline.minutes=5", "checkpoint.every=0", "pipeline.steps=50"],
+)
+def test_a_run_that_cannot_be_counted_is_refused_before_it_starts(setting):
+    with pytest.raises(QuorumError, match=setting.partition("=")[0]):
+        choose_kills(load_recipe(setting))
