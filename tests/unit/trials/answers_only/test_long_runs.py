@@ -57,18 +57,33 @@ def test_a_teachers_run_on_another_split_is_refused():
         list_lines(TASKS, {"c": "SELECT 3"})
 
 
-def test_a_curve_has_the_minutes_of_the_rows_with_its_metric():
-    rows = [{"perf/elapsed_s": 30.0, "eval/greedy_ex": 0.5}, {"perf/elapsed_s": 60.0, "policy/entropy": 0.2}]
-    assert list_points(rows, "eval/greedy_ex") == [(0.5, 0.5)]
-    assert draw_curves({"GRPO": rows, "SFT": rows[:1]}, "").count('class="line"') == 3
+SFT_ROWS = [{"step": step, "perf/elapsed_s": 3.0 * step, "sft/loss": 0.2} for step in (10, 20, 40)]
+GRPO_ROWS = [
+    {"step": step, "perf/elapsed_s": seconds, "reward/accuracy": 0.4, "policy/entropy": 0.2}
+    for step, seconds in enumerate((100.0, 130.0, 900.0, 930.0), start=1)
+]
+
+
+def evaluate(step, accuracy):
+    return {"step": step, "perf/elapsed_s": 5000.0, "eval/greedy_ex": accuracy}
+
+
+def test_a_curve_goes_on_after_the_earlier_stage_and_leaves_out_a_pause():
+    grpo = [evaluate(0, 0.5), *GRPO_ROWS, evaluate(4, 0.6)]
+    assert list_points([SFT_ROWS, grpo], "eval/greedy_ex") == [(2.0, 0.5), (4.0, 0.6)]
+
+
+def test_a_chart_has_the_arms_with_its_metric():
+    sft = [*SFT_ROWS, evaluate(40, 0.5)]
+    assert draw_curves({"GRPO": [sft, GRPO_ROWS], "SFT": [sft]}, "").count('class="line"') == 3
     with pytest.raises(QuorumError, match="policy/entropy"):
-        draw_curves({"SFT": rows[:1]}, "")
+        draw_curves({"SFT": [sft]}, "")
 
 
-def test_a_run_without_metrics_does_not_vanish_from_the_picture():
-    rows = [{"perf/elapsed_s": 30.0, "eval/greedy_ex": 0.5, "policy/entropy": 0.2}]
-    with pytest.raises(QuorumError, match="control: the folder of a run"):
-        draw_curves({"GRPO": rows, "control": []}, "")
+@pytest.mark.parametrize(("rows", "reason"), [([], "at least two steps"), (SFT_ROWS, "control: the folder of a run")])
+def test_a_run_without_metrics_does_not_vanish_from_the_picture(rows, reason):
+    with pytest.raises(QuorumError, match=reason):
+        draw_curves({"GRPO": [[*GRPO_ROWS, evaluate(4, 0.6)]], "control": [rows]}, "")
 
 
 def load_recipe(*settings):
