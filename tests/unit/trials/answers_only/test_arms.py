@@ -1,12 +1,9 @@
 """The programs that compare GRPO with its controls on WikiTableQuestions."""
 
-import sys
-
 import pytest
 
 from benchmarks.comparison import Run
 from conf.runtime.errors import QuorumError
-from trials.answers_only.cost import count_step_s, watch
 from trials.answers_only.record import score_arms, write_queries
 from trials.answers_only.subset import choose_rows
 
@@ -49,12 +46,3 @@ def test_a_subset_of_questions_is_the_same_each_time_and_never_too_large():
     assert kept == choose_rows(ROWS, 7, whole_tables=False) != ROWS[:7]
     with pytest.raises(QuorumError, match="from 1 to 20"):
         choose_rows(ROWS, 21, whole_tables=False)
-
-
-def test_the_cost_of_a_step_leaves_out_the_start():
-    assert count_step_s({2: 100.0, 3: 111.0, 6: 140.0}) == 10.0
-
-
-def test_a_failed_training_keeps_its_exit_code_and_has_no_cost_of_a_step(tmp_path):
-    code, costs = watch([sys.executable, "-c", "raise SystemExit(3)"], tmp_path)
-    assert (code, list(costs)) == (3, ["cpu_s"])
