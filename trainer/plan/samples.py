@@ -4,7 +4,8 @@ from conf.schema.root import TrainConfig
 from rollout.tasks import TaskSet
 
 MEASURED = (
-    "on WikiTableQuestions, GRPO added 2.2 points with 15,000 samples, and 5.6 with 91,000 (docs/answers_only.md)"
+    "on WikiTableQuestions, GRPO added 5.6 points with 91,000 samples, "
+    "and SFT for the same time added 4.2 (docs/answers_only.md)"
 )
 
 

@@ -10,6 +10,7 @@ import pytest
 
 import trainer.plan.__main__
 from tests.support.databases.wtq import write_wtq
+from tests.support.paths import ROOT
 from trainer.plan.samples import MEASURED
 
 SPIDER = "experiment=finer_3b_spider"
@@ -122,3 +123,10 @@ def test_the_samples_are_told_only_if_most_questions_have_no_query(tmp_path, mon
     line = f"experiment=grpo model=smollm2_135m data.train={tmp_path / 'train.jsonl'}"
     assert run_plan(line, monkeypatch) == 0
     assert (MEASURED in capsys.readouterr().out) is is_told
+
+
+def test_the_plan_quotes_the_recorded_gain_beside_that_of_its_control():
+    scores = json.loads((ROOT / "docs/results/answers_only/scores.json").read_text(encoding="utf-8"))
+    start, grpo, control = (scores[arm]["percent"]["mean"] for arm in ("start", "grpo_0", "long_sft"))
+    assert f"GRPO added {grpo - start:.1f} points" in MEASURED
+    assert f"SFT for the same time added {control - start:.1f} " in MEASURED
