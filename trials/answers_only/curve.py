@@ -1,8 +1,8 @@
 """python -m trials.answers_only.curve: the dev accuracy and the entropy of trainings, as one picture.
 
 An arm is a name and the runs of its stages, in their order: GRPO=runs/start,runs/grpo SFT=runs/long_sft. The horizontal
-axis has the minutes of training. Every step counts as the median step of its stage, which leaves out evaluations,
-restarts and other work on the machine.
+axis has the minutes of training. Every step counts as the median step of its stage, which leaves out evaluations
+and restarts. A machine that is slow for most of a stage still stretches its curve.
 """
 
 import sys
@@ -32,20 +32,21 @@ type Stage = Sequence[Json]
 """The rows of a run's metrics."""
 
 
+def list_step_reports(stage: Stage) -> list[Json]:
+    return [row for row in stage if any(metric in row for metric in STEP_METRICS)]
+
+
 def measure_step_minutes(stage: Stage) -> float:
-    """The median time of a step. SFT does not report every step. Raises QuorumError."""
-    reports = [row for row in stage if any(metric in row for metric in STEP_METRICS)]
-    if len(reports) < 2:
-        raise QuorumError("the folder of a run with at least two steps is expected for each stage")
+    """The median time of a step. SFT does not report every step."""
     step_seconds = (
         (later["perf/elapsed_s"] - earlier["perf/elapsed_s"]) / (later["step"] - earlier["step"])
-        for earlier, later in pairwise(reports)
+        for earlier, later in pairwise(list_step_reports(stage))
     )
     return float(median(step_seconds)) / 60
 
 
 def list_points(stages: Sequence[Stage], metric: str) -> list[tuple[float, float]]:
-    """Each stage begins at the minute at which the one before it has ended. Raises QuorumError."""
+    """Each stage begins at the minute at which the one before it has ended."""
     points, begun = [], 0.0
     for stage in stages:
         step_minutes = measure_step_minutes(stage)
@@ -57,6 +58,8 @@ def list_points(stages: Sequence[Stage], metric: str) -> list[tuple[float, float
 def draw_curves(arms: Mapping[str, Sequence[Stage]], note: str) -> str:
     """Raises QuorumError for an arm or a chart without a point."""
     for name, stages in arms.items():
+        if any(len(list_step_reports(stage)) < 2 for stage in stages):
+            raise QuorumError(f"{name}: the folder of a run with at least two steps is expected for each stage")
         if not any(list_points(stages, metric) for metric in PANELS):
             raise QuorumError(f"{name}: the folder of a run with {' or '.join(PANELS)} is expected")
     charts = []

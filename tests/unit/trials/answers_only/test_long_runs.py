@@ -80,9 +80,9 @@ def test_a_chart_has_the_arms_with_its_metric():
         draw_curves({"SFT": [sft]}, "")
 
 
-@pytest.mark.parametrize(("rows", "reason"), [([], "at least two steps"), (SFT_ROWS, "control: the folder of a run")])
+@pytest.mark.parametrize(("rows", "reason"), [([], "at least two steps"), (SFT_ROWS, "eval/greedy_ex")])
 def test_a_run_without_metrics_does_not_vanish_from_the_picture(rows, reason):
-    with pytest.raises(QuorumError, match=reason):
+    with pytest.raises(QuorumError, match=f"control: the folder of a run with {reason}"):
         draw_curves({"GRPO": [[*GRPO_ROWS, evaluate(4, 0.6)]], "control": [rows]}, "")
 
 
