@@ -38,6 +38,7 @@ from rollout.prompt.messages import add_opening
 from rollout.prompt.profiled import open_schemas
 from rollout.prompt.tokenizer import open_tokenizer
 from rollout.tasks.jsonl import read_files, read_rows
+from rollout.tasks.unlabelled import allow_unlabelled
 from rollout.tools.definitions import index_tools
 
 _WITHOUT_WEIGHTS = ["*.json", "*.jinja", "*.txt", "*.model"]
@@ -101,7 +102,8 @@ def _tasks(config: PromptCommand) -> Sequence[SqlTask]:
         return [task]
     files = list_files(data.questions)
     source = JsonlData(train=data.questions, database=data.database, databases=data.databases, columns=data.columns)
-    loaded, _ = read_rows(source, read_files(source, files)[: config.limit], "heldout", imitates=True)
+    with allow_unlabelled():  # a prompt needs no answer, and the questions for a teacher have none
+        loaded, _ = read_rows(source, read_files(source, files)[: config.limit], "train", imitates=True)
     if loaded.dropped or not loaded.tasks:
         raise DataError(
             loaded.dropped[0].detail if loaded.dropped else f"{files[0]}: at least one question is expected"

@@ -1,5 +1,6 @@
 """A user's own text of a prompt: its places, what stays text, and where the text travels."""
 
+import json
 from dataclasses import replace
 from pathlib import Path
 
@@ -88,3 +89,10 @@ def test_the_command_prints_messages_or_the_text_that_a_model_carries(task: SqlT
     write_carried(tmp_path / "model", Carried(prompt=PromptConfig(user="Own: {question}")))
     show(load(PromptCommand, "show_prompt", [*asked, f"model.path={tmp_path / 'model'}"]))
     assert capsys.readouterr().out == "<|s|>user\nOwn: How many?<|e|>\n<|s|>assistant\n\n"
+
+
+def test_the_command_prints_the_prompt_of_a_question_without_an_answer(task, tmp_path, capsys):
+    questions = tmp_path / "questions.jsonl"
+    questions.write_text(json.dumps({"question": "How many?", "database": task.databases[0]}))
+    show(load(PromptCommand, "show_prompt", [f"data.questions={questions}", "prompt.user=Q: {question}"]))
+    assert json.loads(capsys.readouterr().out) == [{"role": "user", "content": "Q: How many?"}]
