@@ -1,6 +1,6 @@
 # @package _global_
 # From answers alone to a model, on WikiTableQuestions: a search for queries, SFT on these and on template questions,
-# and GRPO on all questions. It needs data.root (docs/answers_only.md).
+# and GRPO on all questions. It needs data.root. model=smollm2_360m_sql_grpo is the long run (docs/answers_only.md).
 defaults:
   - override /data: wtq
   - override /model: smollm2_135m_sql_grpo
