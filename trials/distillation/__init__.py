@@ -1,1 +1,0 @@
-"""On-policy distillation on Spider, beside SFT on the teacher's answers (docs/distillation.md)."""
