@@ -102,8 +102,8 @@ def _tasks(config: PromptCommand) -> Sequence[SqlTask]:
         return [task]
     files = list_files(data.questions)
     source = JsonlData(train=data.questions, database=data.database, databases=data.databases, columns=data.columns)
-    with allow_unlabelled():  # a prompt needs no answer, and the questions for a teacher have none
-        loaded, _ = read_rows(source, read_files(source, files)[: config.limit], "train", imitates=True)
+    with allow_unlabelled("heldout"):  # a prompt needs no answer, and the questions for a teacher have none
+        loaded, _ = read_rows(source, read_files(source, files)[: config.limit], "heldout", imitates=True)
     if loaded.dropped or not loaded.tasks:
         raise DataError(
             loaded.dropped[0].detail if loaded.dropped else f"{files[0]}: at least one question is expected"

@@ -15,8 +15,8 @@ from operate.ask.verified import CONFIRMED
 from querying.carriers import SqlTask
 from querying.sql.files import on_server
 from records.run.questions import digest_task
-from rollout.tasks.carriers import NEW
-from rollout.tasks.jsonl import Split, read_question_records, read_tasks
+from rollout.tasks.carriers import NEW, Split
+from rollout.tasks.jsonl import read_question_records, read_tasks
 from selection.lookup.lookup import fold_question
 
 

@@ -57,7 +57,7 @@ def load_tasks(config: DataConfig, *, transcripts_suffice: bool = False, unlabel
     Raises DataError, also when there is no training task, unless `transcripts_suffice` and SFT has rows of messages.
     `unlabelled`: a training question needs neither a query nor an answer.
     """
-    with allow_unlabelled() if unlabelled else nullcontext():
+    with allow_unlabelled("train") if unlabelled else nullcontext():
         tasks = LOADERS[config.type](config)
     if config.type not in (*GENERATED, "wtq", "mix"):  # a mix has loaded each source, and the others make theirs
         note_databases((*tasks.sft, *tasks.train, *tasks.heldout))

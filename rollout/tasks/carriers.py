@@ -10,6 +10,8 @@ from typing import Any, Literal
 from conf.runtime.errors import DataError as DataError
 from querying.carriers import SqlTask
 
+Split = Literal["sft", "train", "heldout"]
+
 NEW = "improve:new"
 """The `source` of the lines that a round of `quorum improve` learns first."""
 

@@ -6,7 +6,6 @@ from functools import cache, partial
 from itertools import groupby
 from operator import itemgetter
 from pathlib import Path
-from typing import Literal
 
 from pydantic import TypeAdapter, ValidationError
 
@@ -24,14 +23,13 @@ from querying.sql.pasted import mend_pasted
 from querying.sql.scripts.rows import get_script_digest, is_script_text, store_row_script
 from querying.words import split_words
 from rewards.outcomes import is_bare
-from rollout.tasks.carriers import NEW, DatabasesMissing, DataError, Dropped, TaskSet, Trace
+from rollout.tasks.carriers import NEW, DatabasesMissing, DataError, Dropped, Split, TaskSet, Trace
 from rollout.tasks.earlier_grown import add_lost_sources
 from rollout.tasks.heldout import hold_out, hold_out_share
 from rollout.tasks.messages import MESSAGE_FIELDS, MessageRow, read_message_row
 from rollout.tasks.records import Loaded, Record, evenly_spaced, with_databases
-from rollout.tasks.unlabelled import allows_unlabelled
+from rollout.tasks.unlabelled import get_unlabelled_split
 
-Split = Literal["sft", "train", "heldout"]
 FIELDS = frozenset(
     {"id", "question", "database", "databases", "db_id", "sql", "ordered", "evidence", "difficulty", "trace"}
     | {"answer", "expected", "language", "schema", "source"}
@@ -192,7 +190,7 @@ def read_question_records(
         file,
         FIELDS | also,
         named,
-        needed=(NEEDED[0], (*NEEDED[1], "question")) if allows_unlabelled() else NEEDED,
+        needed=(NEEDED[0], (*NEEDED[1], "question")) if get_unlabelled_split() else NEEDED,
         with_messages=() if also else MESSAGE_FIELDS,
         database_keys=database_keys,
     )
@@ -214,7 +212,7 @@ def read_tasks(
             raise DataError(f"{record.where}: id '{task_id}' is used twice")
         row = read_message_row(record)
         lacks_gold = all(record.fields.get(key) in (None, "", []) for key in NEEDED[1])
-        unlabelled = lacks_gold and split == "train" and allows_unlabelled() and not (row and row.transcript)
+        unlabelled = lacks_gold and split == get_unlabelled_split() and not (row and row.transcript)
         if row is not None and lacks_gold and not unlabelled:
             tasks[task_id] = _without_gold(record, row, task_id, split, imitates=imitates)
             continue

@@ -1,21 +1,23 @@
-"""Lets a run with a teacher read training questions that have neither a query nor an answer."""
+"""Lets a run with a teacher, and `quorum prompt`, read questions that have neither a query nor an answer."""
 
 from collections.abc import Iterator
 from contextlib import contextmanager
 from contextvars import ContextVar
 
-_allowed: ContextVar[bool] = ContextVar("unlabelled questions are allowed", default=False)
+from rollout.tasks.carriers import Split
+
+_split: ContextVar[Split | None] = ContextVar("the split that may have unlabelled questions", default=None)
 
 
 @contextmanager
-def allow_unlabelled() -> Iterator[None]:
-    """In the block, such a line of a training file is a task, and no error."""
-    token = _allowed.set(True)
+def allow_unlabelled(split: Split) -> Iterator[None]:
+    """In the block, such a line of this split is a task, and no error."""
+    token = _split.set(split)
     try:
         yield
     finally:
-        _allowed.reset(token)
+        _split.reset(token)
 
 
-def allows_unlabelled() -> bool:
-    return _allowed.get()
+def get_unlabelled_split() -> Split | None:
+    return _split.get()

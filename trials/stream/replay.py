@@ -22,7 +22,8 @@ from querying.carriers import SqlTask
 from records.files import Json, read_rows
 from records.project_paths import SETTINGS
 from records.versions import current_version
-from rollout.tasks.jsonl import Split, read_split
+from rollout.tasks.carriers import Split
+from rollout.tasks.jsonl import read_split
 from rollout.tasks.records import evenly_spaced
 from trials.stream.visitors import give_feedback, make_wrong, score_project
 

@@ -91,8 +91,10 @@ def test_the_command_prints_messages_or_the_text_that_a_model_carries(task: SqlT
     assert capsys.readouterr().out == "<|s|>user\nOwn: How many?<|e|>\n<|s|>assistant\n\n"
 
 
-def test_the_command_prints_the_prompt_of_a_question_without_an_answer(task, tmp_path, capsys):
+# Training refuses the second line, which is valid in a validation file.
+@pytest.mark.parametrize("label", [{}, {"expected": {"outcome": "clarify"}}])
+def test_the_command_prints_the_prompt_of_a_question_without_an_answer(label, task, tmp_path, capsys):
     questions = tmp_path / "questions.jsonl"
-    questions.write_text(json.dumps({"question": "How many?", "database": task.databases[0]}))
+    questions.write_text(json.dumps({"question": "How many?", "database": task.databases[0]} | label))
     show(load(PromptCommand, "show_prompt", [f"data.questions={questions}", "prompt.user=Q: {question}"]))
     assert json.loads(capsys.readouterr().out) == [{"role": "user", "content": "Q: How many?"}]
