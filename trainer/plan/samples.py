@@ -18,7 +18,7 @@ def describe_samples(config: TrainConfig, tasks: TaskSet) -> str:
     samples = pipeline.steps * pipeline.prompts_per_step * group_size
     planned = f"{samples:,} samples"
     if pipeline.minutes is not None:
-        planned = f"the samples that fit into pipeline.minutes={pipeline.minutes:g}"
+        planned = f"the samples that fit into pipeline.minutes={pipeline.minutes:g} (at most {samples:,})"
     elif config.evaluation.patience is not None:
         planned = f"at most {planned}"
     one_pass = f"a pass over the {len(questions):,} questions takes {len(questions) * group_size:,}"

@@ -104,7 +104,7 @@ def test_adapters_travel_alone_unless_the_user_asks_for_nccl(monkeypatch, capsys
         ("", "90,624 samples"),
         ("pipeline.steps=10 pipeline.prompts_per_step=5", "400 samples"),
         ("evaluation.patience=2", "at most 90,624 samples"),
-        ("pipeline.minutes=30", "the samples that fit into pipeline.minutes=30"),
+        ("pipeline.minutes=30", "the samples that fit into pipeline.minutes=30 (at most 90,624)"),
         ("cluster=single_gpu", "90,624 samples"),
     ],
 )
