@@ -1,11 +1,13 @@
 """The programs that compare GRPO with its controls on WikiTableQuestions."""
 
+import json
+
 import pytest
 
 from benchmarks.comparison import Run
 from conf.runtime.errors import QuorumError
 from trials.answers_only.record import score_arms, write_queries
-from trials.answers_only.subset import choose_rows
+from trials.answers_only.subset import choose_rows, keep_trained_rows
 
 ROWS = [[f"q{number}", "?", f"table {number % 5}", "1"] for number in range(20)]
 
@@ -46,3 +48,14 @@ def test_a_subset_of_questions_is_the_same_each_time_and_never_too_large():
     assert kept == choose_rows(ROWS, 7, whole_tables=False) != ROWS[:7]
     with pytest.raises(QuorumError, match="from 1 to 20"):
         choose_rows(ROWS, 21, whole_tables=False)
+
+
+def test_a_second_pass_has_the_questions_that_a_run_trained_on(tmp_path):
+    steps = [
+        {"step": 1, "trained": [["0.0", "q7", 0]], "dropped": [["1.0", "q1", "all_wrong"], ["2.0", "q3", "stale"]]},
+        {"step": 2, "trained": [["2.1", "q3", 1]], "dropped": [["3.0", "q4", "all_right"]]},
+    ]
+    (tmp_path / "ledger.jsonl").write_text("".join(json.dumps(step) + "\n" for step in steps))
+    assert keep_trained_rows(ROWS, tmp_path) == [ROWS[3], ROWS[7]]
+    with pytest.raises(QuorumError, match="no run that has trained"):
+        keep_trained_rows(ROWS, tmp_path / "missing")
