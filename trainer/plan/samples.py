@@ -4,7 +4,7 @@ from conf.schema.root import TrainConfig
 from rollout.tasks import TaskSet
 
 MEASURED = (
-    "on WikiTableQuestions, GRPO added 5.6 points with 91,000 samples, "
+    "on WikiTableQuestions, GRPO added 5.8 points with 91,000 samples, "
     "and SFT for the same time added 4.2 (docs/answers_only.md)"
 )
 

@@ -127,6 +127,6 @@ def test_the_samples_are_told_only_if_most_questions_have_no_query(tmp_path, mon
 
 def test_the_plan_quotes_the_recorded_gain_beside_that_of_its_control():
     scores = json.loads((ROOT / "docs/results/answers_only/scores.json").read_text(encoding="utf-8"))
-    start, grpo, control = (scores[arm]["percent"]["mean"] for arm in ("start", "grpo_0", "long_sft"))
+    start, grpo, control = (scores[arm]["percent"]["mean"] for arm in ("start", "grpo", "long_sft"))
     assert f"GRPO added {grpo - start:.1f} points" in MEASURED
     assert f"SFT for the same time added {control - start:.1f} " in MEASURED
