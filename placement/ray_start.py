@@ -40,6 +40,8 @@ KEEPALIVE, KEEPALIVE_MS = "RAY_grpc_keepalive_timeout_ms", 60_000
 under way, and a healthy worker is replaced."""
 NO_SPARE_WORKERS = {"enable_worker_prestart": False, "prestart_worker_first_driver": False}
 """Ray would start a worker for each core and wait for them. An actor with variables of its own can use none."""
+NO_TASK_EVENTS = {"task_events_report_interval_ms": 0}
+"""Ray would keep a record of 3 KB for each call of an actor, for a dashboard that a private Ray does not have."""
 ON_LOOPBACK = {
     "RAY_ENABLE_WINDOWS_OR_OSX_CLUSTER": "0",  # on Linux too; without it Ray replaces a node's address 127.0.0.1
     "GLOO_SOCKET_IFNAME": "lo",
@@ -89,7 +91,7 @@ def start_private_ray(cpus: int, *, metrics: bool = False) -> None:
                 num_cpus=cpus,
                 include_dashboard=False,
                 object_store_memory=OBJECT_STORE_BYTES,
-                _system_config=NO_SPARE_WORKERS | {"enable_metrics_collection": metrics},
+                _system_config=NO_SPARE_WORKERS | NO_TASK_EVENTS | {"enable_metrics_collection": metrics},
                 **({} if folder is None else {"_temp_dir": folder}),
             )
 
