@@ -29,6 +29,8 @@ algo:
   sampler: {type: by_database, questions: 8}
 reward:
   format: {thinking: false}
+  # One pass asks no question twice, so a larger cache would only fill the memory.
+  server: {cache_entries: 4096}
 # On two cores, the engine and the learner each keep one busy, and take the other when it is idle.
 rollout:
   workers: 1

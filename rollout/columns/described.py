@@ -10,6 +10,9 @@ Quoted = Callable[[str], str]
 """Writes a name as a query needs it: `Dialect.quoted`."""
 NAMES = re.compile(r"""'(?:[^']|'')*'|"(?:[^"]|"")*"|`[^`]*`|\[[^\]]*\]|\b[^\W\d]\w*\b(?!\s*\()""")
 """Matches the texts and quoted names of a query, and its words that are no function."""
+KEPT_DATABASES = 256
+"""For so many databases, the parts of a prompt keep their rows, cells or features. All of Spider's or BIRD's fit, and
+a run over thousands of tables does not grow with each step."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)

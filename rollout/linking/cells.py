@@ -21,13 +21,12 @@ from querying.carriers import SqlTask, Value
 from querying.sql.dialect import dialect_of
 from querying.sql.examples import literal
 from querying.words import singular
-from rollout.columns.described import Described, DescribedColumn, Quoted, by_table
+from rollout.columns.described import KEPT_DATABASES, Described, DescribedColumn, Quoted, by_table
 from rollout.columns.first_rows import read_first_rows
 from rollout.columns.stems import words as content_words
 
 ROWS = 2_000
 """So many rows of each table are read."""
-KEPT_DATABASES = 2_048
 MOST_CONDITIONS, MOST_COLUMNS = 4, 2
 """The most mentions in a hint, and the most for the same words."""
 SHORTEST_PART = 4

@@ -24,7 +24,7 @@ from querying.sql.examples import literal
 from querying.sql.keys import stated_keys
 from querying.sql.schema import fold
 from querying.words import spoken
-from rollout.columns.described import Described, DescribedColumn, Quoted
+from rollout.columns.described import KEPT_DATABASES, Described, DescribedColumn, Quoted
 from rollout.linking.alignment import Numbers
 from rollout.linking.features import OUTPUTS, SchemaFeatures
 from rollout.linking.mentions import Mentions
@@ -73,7 +73,7 @@ class Selector:
         """
         self._network = Predictor(weights)
         self._mentions = mentions or Mentions()
-        self._schemas: dict[str, list[SchemaFeatures]] = {}
+        self._schemas_of = lru_cache(maxsize=KEPT_DATABASES)(lambda _database: list[SchemaFeatures]())
         self._part = lru_cache(maxsize=64)(_describe_part)
 
     def probabilities(self, task: SqlTask, columns: Described) -> Numbers:
@@ -150,7 +150,7 @@ class Selector:
 
     def _shortlist(self, task: SqlTask, columns: Described) -> SchemaFeatures:
         """The whole database, or the part of a large one that the conversation is about."""
-        known = self._schemas.setdefault(task.databases[0], [])  # one for each of sft.spellings
+        known = self._schemas_of(task.databases[0])  # one for each of sft.spellings
         stated = stated_keys(task.databases[0], dialect_of(task))
         whole = next((one for one in known if one.columns == columns and one.stated == stated), None)
         if whole is None:

@@ -4,11 +4,12 @@ A trained model keeps the description of its training, which comes from the firs
 """
 
 from dataclasses import fields, replace
+from functools import lru_cache, partial
 
 from conf.schema.reward import OFFICIAL_BUDGET
 from conf.schema.rollout import PromptConfig
 from querying.carriers import SqlTask
-from querying.sql.dialect import dialect_of
+from querying.sql.dialect import dialect_named
 from querying.sql.examples import drawn, literal
 from querying.sql.glossary import file_beside
 from querying.sql.kept_facts import KeptFacts
@@ -20,7 +21,7 @@ from rollout.columns.described import Described, DescribedColumn
 from rollout.columns.typed import Kind, ProfiledColumn, find_kind, is_shown_whole
 from rollout.linking.spelling import share_sample
 from rollout.prompt.plain_names import choose_plain_names
-from rollout.prompt.schema import SchemaReader
+from rollout.prompt.schema import KEPT_DESCRIPTIONS, SchemaReader
 
 _OF_MANY_VALUES: dict[str, Kind] = {"number": "int", "amount": "real"}
 _Profiled = dict[int, tuple[tuple[str, ...], Kind]]
@@ -38,23 +39,25 @@ class ProfiledSchemas(SchemaReader):
 
     def __init__(self, example_values: int) -> None:
         super().__init__(example_values)
-        self._renamed: dict[str, Described] = {}
+        self._renamed = lru_cache(maxsize=KEPT_DESCRIPTIONS)(self._rename_odd_columns)
 
     def read(self, task: SqlTask) -> Described:
         """Odd names become plain ones, unless evidence, a glossary or an earlier query may quote them."""
         columns, database = super().read(task), task.databases[0]
         if task.evidence or task.earlier or not is_shown_whole(columns) or file_beside(database):
             return columns
-        if database not in self._renamed:
-            names = choose_plain_names(columns, dialect_of(task).quoted)
-            renamed = (one if one.view else replace(one, name=names.get(one.name, one.name)) for one in columns)
-            self._renamed[database] = tuple(renamed)
-        return self._renamed[database]
+        return self._renamed(database, task.dialect)
 
-    def _describe(self, task: SqlTask) -> Described:
-        kept = KeptFacts(task.databases[0], dialect_of(task))
-        columns = super()._describe(task)
-        profiled = kept.recall(f"profiles-{self._example_values}", _Profiled, lambda: self._profile(task, columns))
+    def _rename_odd_columns(self, database: str, dialect_name: str) -> Described:
+        columns = self._description_of(database, dialect_name)
+        names = choose_plain_names(columns, dialect_named(dialect_name).quoted)
+        return tuple(one if one.view else replace(one, name=names.get(one.name, one.name)) for one in columns)
+
+    def _describe(self, database: str, dialect_name: str) -> Described:
+        kept = KeptFacts(database, dialect_named(dialect_name))
+        columns = super()._describe(database, dialect_name)
+        profile = partial(self._profile, database, dialect_name, columns)
+        profiled = kept.recall(f"profiles-{self._example_values}", _Profiled, profile)
         described = list(columns)
         for place, (examples, kind) in profiled.items():
             column = columns[place]
@@ -63,9 +66,9 @@ class ProfiledSchemas(SchemaReader):
             described[place] = ProfiledColumn(**own, original=column, kind=kind)
         return tuple(described)
 
-    def _profile(self, task: SqlTask, columns: Described) -> _Profiled:
+    def _profile(self, database: str, dialect_name: str, columns: Described) -> _Profiled:
         mentions = share_sample()  # the hint needs its executors anyway
-        query = Query(database=task.databases[0], sql="", budget=OFFICIAL_BUDGET, dialect=task.dialect)
+        query = Query(database=database, sql="", budget=OFFICIAL_BUDGET, dialect=dialect_name)
         probe = Probe(query=query, executors=mentions.executors)
         tables = probe.dialect.schema(query.database).tables
         stored = {(table.name, column.name): (table, column) for table in tables for column in table.columns}

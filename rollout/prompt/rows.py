@@ -7,12 +7,13 @@ SQL literals in one line, so that a query can copy them, and no cell can add a l
 from collections import Counter
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
+from functools import lru_cache
 
 from querying.carriers import SqlTask, Value
 from querying.quoting import quote_text
-from querying.sql.dialect import dialect_of
+from querying.sql.dialect import dialect_named, dialect_of
 from querying.sql.examples import MAX_VALUE_CHARS, literal
-from rollout.columns.described import Described, lower_case
+from rollout.columns.described import KEPT_DATABASES, Described, lower_case
 from rollout.columns.first_rows import read_first_rows
 from rollout.columns.stems import words
 
@@ -26,10 +27,10 @@ class _Row:
 
 
 class RowReader:
-    """Reads the first rows of each table, and keeps them."""
+    """Reads the first rows of each table, and keeps those of the databases that were last asked about."""
 
     def __init__(self) -> None:
-        self._known: dict[tuple[str, str, Described], dict[str, list[_Row]]] = {}
+        self._rows_of = lru_cache(maxsize=KEPT_DATABASES)(_read_rows)
 
     def text(self, task: SqlTask, columns: Described, count: int) -> str:
         """Up to `count` rows of each table, each as a line break and `table: cell, cell, ...`. `columns` describes the
@@ -38,13 +39,11 @@ class RowReader:
         if not count:
             return ""
         # With sft.spellings, one database is described under several names and in several orders.
-        key = (task.dialect, task.databases[0], columns)
-        if key not in self._known:
-            self._known[key] = _read_rows(task, columns)
+        tables = self._rows_of(task.databases[0], task.dialect, columns)
         asked, written = words(task.question), lower_case(dialect_of(task).quoted)
         return "".join(
             f"\n{written(table)}: {row.text}"
-            for table, rows in self._known[key].items()
+            for table, rows in tables.items()
             for row in _choose_rows(rows, asked, count)
         )
 
@@ -57,9 +56,9 @@ def _choose_rows(rows: Sequence[_Row], asked: frozenset[str], count: int) -> lis
     return [rows[place] for place in sorted(sorted(range(len(rows)), key=lambda place: -scores[place])[:count])]
 
 
-def _read_rows(task: SqlTask, columns: Described) -> dict[str, list[_Row]]:
-    tables = read_first_rows(task.databases[0], task.dialect, columns, SEARCHED_ROWS)
-    quote = dialect_of(task).quote_text
+def _read_rows(database: str, dialect: str, columns: Described) -> dict[str, list[_Row]]:
+    tables = read_first_rows(database, dialect, columns, SEARCHED_ROWS)
+    quote = dialect_named(dialect).quote_text
     texts = ([", ".join(write_cell(cell, quote) for cell in row) for row in rows] for rows in tables.values())
     return {
         table: [_Row(text=text, words=words(text)) for text in own] for table, own in zip(tables, texts, strict=True)

@@ -6,11 +6,11 @@ The engine's dialect reads the schema, chooses example values and quotes names (
 import re
 from collections.abc import Callable, Sequence
 from dataclasses import replace
-from functools import partial
+from functools import lru_cache, partial
 from typing import Protocol
 
 from querying.carriers import SqlTask
-from querying.sql.dialect import dialect_of
+from querying.sql.dialect import dialect_named, dialect_of
 from querying.sql.kept_facts import KeptFacts
 from querying.sql.schema import DatabaseSchema, WholeKey, fold
 from rollout.columns.described import (
@@ -26,6 +26,8 @@ from rollout.columns.described import (
 from rollout.columns.typed import in_back_quotes, is_shown_whole, write_kind
 
 MAX_COMMENT_CHARS = 200
+KEPT_DESCRIPTIONS = 4_096
+"""Each takes a few kilobytes, and a data set may have a database for every question."""
 
 
 class Schemas(Protocol):
@@ -40,25 +42,22 @@ class Schemas(Protocol):
 
 
 class SchemaReader:
-    """Reads database descriptions and keeps them."""
+    """Reads database descriptions, and keeps those that were last asked for."""
 
     def __init__(self, example_values: int) -> None:
         self._example_values = example_values
-        self._known: dict[tuple[str, str], Described] = {}
+        self._description_of = lru_cache(maxsize=KEPT_DESCRIPTIONS)(self._describe)
 
     def read(self, task: SqlTask) -> Described:
         """The description of a task's primary database. Raises DatabaseUnreadable."""
-        key = (task.dialect, task.databases[0])
-        if key not in self._known:
-            self._known[key] = self._describe(task)
-        return self._known[key]
+        return self._description_of(task.databases[0], task.dialect)
 
     def text(self, task: SqlTask, schema_format: str) -> str:
         """The whole schema in one of the forms in SERIALISERS. Raises DatabaseUnreadable."""
         return SERIALISERS[schema_format](self.read(task), dialect_of(task).quoted)
 
-    def _describe(self, task: SqlTask) -> Described:
-        dialect, database = dialect_of(task), task.databases[0]
+    def _describe(self, database: str, dialect_name: str) -> Described:
+        dialect = dialect_named(dialect_name)
         kept = KeptFacts(database, dialect)
         schema = dialect.schema(database).require_tables(database)
         read = partial(dialect.examples, database, schema.tables, self._example_values)

@@ -3,7 +3,7 @@ once for all of them. Every question comes once in each epoch, and the order dep
 """
 
 import random
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from typing import Any
 
 from querying.carriers import SqlTask
@@ -66,3 +66,11 @@ def order_by_database(tasks: Sequence[SqlTask]) -> list[int]:
     for place, task in enumerate(tasks):
         places.setdefault(task.db_id, []).append(place)
     return [place for own in places.values() for place in own]
+
+
+def map_by_database[Result](work: Callable[[SqlTask], Result], tasks: Sequence[SqlTask]) -> list[Result]:
+    """Returns the results in the order of the tasks. It works on one database after another, so that a cache of a few
+    databases reads each only once.
+    """
+    results = {place: work(tasks[place]) for place in order_by_database(tasks)}
+    return [results[place] for place in range(len(tasks))]

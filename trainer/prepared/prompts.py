@@ -15,6 +15,7 @@ from rollout.prompt.chat import ChatTokenizer, Tools, date_tokenizer
 from rollout.prompt.dialog import DialogRenderer
 from rollout.prompt.fitting import reads_date
 from rollout.prompt.tokenizer import open_tokenizer, tokenizer_files
+from rollout.tasks.by_database import map_by_database
 from rollout.tasks.carriers import Dropped
 from rollout.tasks.check import check_prompts
 from rollout.tasks.own_databases import has_own_database
@@ -40,7 +41,7 @@ class PromptMaker:
 
     def make_prompts(self, tasks: Sequence[SqlTask]) -> tuple[list[Prompt], list[Dropped]]:
         """Like `check_prompts`."""
-        rows = reuse(self._settings, tasks, lambda asked: map(self._render, asked), lasts=_lasts)
+        rows = reuse(self._settings, tasks, partial(map_by_database, self._render), lasts=_lasts)
         prompts = [self._read_prompt(task, row) for task, row in zip(tasks, rows, strict=True) if "reason" not in row]
         return prompts, [Dropped(**row) for row in rows if "reason" in row]
 

@@ -26,6 +26,7 @@ from rollout.prompt.dialog import DialogRenderer
 from rollout.prompt.schema import SchemaReader
 from rollout.prompt.thoughts import Thoughts
 from rollout.prompt.tokens import TextEncoder
+from rollout.tasks.by_database import map_by_database
 from rollout.tasks.carriers import Dropped, DropReason, TaskSet, Trace, WorkedEpisode
 from rollout.tools.calls import BEGIN, END
 from trainer.sft.branches import split_turns
@@ -89,9 +90,8 @@ def build_corpus(
     writer = AnswerWriter(tokenizer, end_token, thinking=prompt.thinking)
     rows = TranscriptWriter(renderer, tokenizer, end_token, thinking=prompt.thinking, stop=stop)
     has_schema = prompt.schema_format != "none"
-    examples: list[Example] = []
-    dropped: list[Dropped] = []
-    for task in tasks.sft:
+
+    def write_example(task: SqlTask) -> Example | Dropped:
         worked = tasks.episodes.get(task.id)
         try:
             ids, turns = (
@@ -101,17 +101,14 @@ def build_corpus(
             )
         except (PromptTooLong, NotExact) as error:
             reason: DropReason = "trace not exact" if isinstance(error, NotExact) else "prompt too long"
-            dropped.append(Dropped(id=task.id, reason=reason, detail=str(error)))
-            continue
+            return Dropped(id=task.id, reason=reason, detail=str(error))
         if len(ids) > max_tokens:
             detail = f"{len(ids)} tokens, sft.max_tokens={max_tokens}"
-            dropped.append(Dropped(id=task.id, reason="trace too long", detail=detail))
-            continue
+            return Dropped(id=task.id, reason="trace too long", detail=detail)
         inexact = writer.inexact(ids, turns)
         if inexact is not None:
             detail = f"the policy would learn to write {inexact!r}"
-            dropped.append(Dropped(id=task.id, reason="trace not exact", detail=detail))
-            continue
+            return Dropped(id=task.id, reason="trace not exact", detail=detail)
         example = Example(
             input_ids=ids,
             prompt_tokens=turns[0].start,
@@ -123,8 +120,13 @@ def build_corpus(
         )
         if thoughts is not None:
             example = replace(example, branches=tuple(split_turns(example, turns, thoughts)))
-        examples.append(example)
-    return Corpus(examples=tuple(examples), dropped=tuple(dropped))
+        return example
+
+    written = map_by_database(write_example, tasks.sft)
+    return Corpus(
+        examples=tuple(example for example in written if isinstance(example, Example)),
+        dropped=tuple(entry for entry in written if isinstance(entry, Dropped)),
+    )
 
 
 def _write(

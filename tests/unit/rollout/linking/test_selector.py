@@ -13,10 +13,13 @@ from conf.schema.link import LinkConfig
 from conf.schema.rollout import PromptConfig
 from conf.schema.root import TrainConfig
 from records.carried import read_carried, write_carried
+from rollout.linking import selector as selector_module
+from rollout.linking.features import SchemaFeatures
 from rollout.prompt.schema import SchemaReader
 from rollout.prompt.whole import MessageWriter
 from selection.carried import Carried
 from tests.support.databases.selector import WORLDS, dog_task, renderer, write_world
+from tests.support.live_objects import count_live
 from trainer.link import link
 from trainer.sft.spellings import LOWER_STYLES, Spellings
 
@@ -175,3 +178,12 @@ def test_answers_alone_teach_no_selector(tmp_path):
     with pytest.raises(QuorumError, match="no training question has a gold query"):
         link(link_config(tmp_path, [line]))
     assert not (tmp_path / "selector.txt").exists()
+
+
+def test_only_the_features_of_the_last_databases_are_kept(selector, tmp_path, monkeypatch):
+    monkeypatch.setattr(selector_module, "KEPT_DATABASES", 2)
+    render, before = renderer(linking="predicted", selector=str(selector)).render, count_live(SchemaFeatures)
+    for name in "abcd":
+        (folder := tmp_path / name).mkdir()
+        render(dog_task(folder, "How many dogs are there?"))
+    assert count_live(SchemaFeatures) == before + 2
