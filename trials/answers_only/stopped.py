@@ -1,7 +1,7 @@
 """python -m trials.answers_only.stopped: a training that is killed and resumed twice, and then left alone.
 
-stopped.json in the run's folder counts the groups that were lost or trained twice. It also has the peak memory of all
-processes in each ten minutes after the last start.
+stopped.json in the run's folder counts the groups that were lost or trained twice. It also has the peak and the median
+memory of all processes in each ten minutes after the last start.
 """
 
 import json
@@ -10,6 +10,7 @@ from argparse import REMAINDER, ArgumentParser
 from collections.abc import Sequence
 from itertools import batched
 from pathlib import Path
+from statistics import median
 
 from conf.loading.load import load
 from conf.runtime.errors import QuorumError
@@ -29,10 +30,14 @@ STEPS_PAST_CHECKPOINT = 3
 
 
 def list_peaks(readings: Sequence[Usage]) -> list[Json]:
-    """The last step and the peak memory of each window of time."""
+    """The last step, the peak memory and the median memory of each window of time."""
     windows = batched(readings, round(WINDOW_S / READ_EVERY_S))  # noqa: B911, since `strict` needs Python 3.13
     return [
-        {"step": window[-1].step, "memory_gib": round(max(usage.memory_gib for usage in window), 2)}
+        {
+            "step": window[-1].step,
+            "memory_gib": round(max(usage.memory_gib for usage in window), 3),
+            "median_gib": round(median(usage.memory_gib for usage in window), 3),
+        }
         for window in windows
     ]
 
@@ -62,7 +67,7 @@ def run_trial(settings: Sequence[str]) -> Json:
     with TrainerRun([*TRAINER, *settings], folder=folder, log=Path(f"{folder}.log"), limit_s=STALL_S) as run:
         run.start()
         before_kills = [entry for step in killed_after for entry in kill_and_resume(run, step)]
-        readings = watch_to_the_end(run, folder / "usage.jsonl", steps=steps)
+        readings = watch_to_the_end(run, folder / "usage.jsonl")
     positions = steps * config.pipeline.prompts_per_step
     result = count_groups(read_ledger(folder / LEDGER), before_kills, positions=positions)
     result |= {"killed_after": killed_after, "peaks": list_peaks(readings)}

@@ -1,6 +1,7 @@
 """Kills and resumes a training, watches it to its end, and counts the groups that were lost or trained twice."""
 
 import json
+import math
 import time
 from collections.abc import Sequence
 from dataclasses import asdict
@@ -29,8 +30,10 @@ def kill_and_resume(run: TrainerRun, step: int) -> list[Consumed]:
     return ledger
 
 
-def watch_to_the_end(run: TrainerRun, file: Path, *, steps: int) -> list[Usage]:
-    """Returns the readings, which `file` gets as they are taken. Raises TrialFailed."""
+def watch_to_the_end(run: TrainerRun, file: Path, *, steps: float = math.inf) -> list[Usage]:
+    """Returns the readings, which `file` gets as they are taken. With `steps` they end at that step, and otherwise
+    they include the last evaluation. Raises TrialFailed.
+    """
     readings = []
     with file.open("w", encoding="utf-8", buffering=1) as lines:
         while run.exit_code is None and run.step < steps:

@@ -1,15 +1,19 @@
 """A stopped run's groups and memory, the curves, and the questions of the trial of distillation."""
 
+import sys
+
 import pytest
 
 from conf.loading.load import load
 from conf.runtime.errors import QuorumError
 from conf.schema.root import TrainConfig
 from measure.chaos.ledgers import Consumed
+from measure.chaos.scene import TrainerRun
 from querying.carriers import SqlTask
 from trials.answers_only.curve import draw_curves, list_points
 from trials.answers_only.stopped import choose_kills, list_peaks
 from trials.answers_only.unanswered import list_lines
+from trials.long_run import stops
 from trials.long_run.stops import count_groups
 from trials.long_run.usage import Usage
 
@@ -40,7 +44,22 @@ def test_each_ten_minutes_have_their_own_peak_of_memory():
     readings = [
         Usage(step=step, memory_gib=size, open_files=0, cpu_s=0, driver_cpu_s=0) for step, size in enumerate(sizes)
     ]
-    assert list_peaks(readings) == [{"step": 119, "memory_gib": 6.0}, {"step": 129, "memory_gib": 5.5}]
+    assert list_peaks(readings) == [
+        {"step": 119, "memory_gib": 6.0, "median_gib": 5.0},
+        {"step": 129, "memory_gib": 5.5, "median_gib": 5.0},
+    ]
+
+
+def test_the_memory_is_read_after_the_last_step_too(tmp_path, monkeypatch):
+    monkeypatch.setattr(stops, "READ_EVERY_S", 0.02)
+    usage = tmp_path / "usage.jsonl"
+    (tmp_path / "ledger.jsonl").write_text('{"step": 354}\n')
+    evaluation = f"while not open({str(usage)!r}).read(): pass"
+    usage.touch()
+    with TrainerRun([sys.executable, "-c", evaluation], folder=tmp_path, log=tmp_path / "log", limit_s=60) as run:
+        run.start()
+        readings = stops.watch_to_the_end(run, usage)
+    assert {reading.step for reading in readings} == {354}
 
 
 def test_a_student_gets_neither_an_answer_nor_a_query():
