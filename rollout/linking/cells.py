@@ -171,7 +171,7 @@ def _count_content(words: Sequence[str]) -> int:
     return sum(bool(content_words(word)) for word in words)
 
 
-@lru_cache(maxsize=2**16)
+@lru_cache(maxsize=2**12)
 def _normalise(word: str) -> str:
     if word[0].isdigit():
         return word.replace(",", "").removesuffix(".0")
