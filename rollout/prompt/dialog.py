@@ -101,7 +101,7 @@ def observed(
 
 
 class DialogRenderer(PromptRenderer):
-    """Turns the questions of conversations into prompts. Each schema is read once."""
+    """Turns the questions of conversations into prompts."""
 
     def __init__(
         self, config: PromptConfig, tokenizer: ChatTokenizer, schemas: Schemas | None = None, *, tools: Tools = ()

@@ -37,7 +37,7 @@ TEXTS_TOGETHER = 200
 
 
 class PromptRenderer:
-    """Turns tasks into prompts. Each schema is read once."""
+    """Turns tasks into prompts."""
 
     def __init__(
         self, config: PromptConfig, tokenizer: ChatTokenizer, schemas: Schemas | None = None, *, tools: Tools = ()

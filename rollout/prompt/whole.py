@@ -15,7 +15,7 @@ from rollout.prompt.schema import SchemaReader
 
 
 class MessageWriter:
-    """Writes what `DialogRenderer` gives to a chat template. Each schema is read once.
+    """Writes what `DialogRenderer` gives to a chat template.
 
     >>> MessageWriter(PromptConfig(template="bare")).write(task)  # doctest: +SKIP
     [{"role": "user", "content": "CREATE TABLE dog (...);\\nHow many dogs are there?"}]
