@@ -87,7 +87,7 @@ class _Trial:
         command = module_command("operate.improve", str(project), "--trust")
         with self._open(command, "improve-001", config.steps) as run:
             run.start()
-            run.until(lambda: run.step >= config.at_step, f"step {config.at_step}")
+            run.until_step(config.at_step)
             run.remember()
             run.process.kill()
             began, self.killed_at = time.monotonic(), run.step

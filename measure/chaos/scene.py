@@ -7,7 +7,7 @@ import json
 import os
 import subprocess
 import time
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import AbstractContextManager
 from dataclasses import dataclass
 from pathlib import Path
@@ -124,17 +124,29 @@ class TrainerRun:
             time.sleep(POLL_S)
         return time.monotonic() - begun
 
+    def until_step(self, step: int) -> None:
+        """Waits for this step, however many come before it. Raises TrialFailed when the run ends or stands still."""
+        reached = any(seen >= step for seen in self.follow(POLL_S))
+        if not reached and self.step < step:
+            raise TrialFailed(f"the run ended with exit code {self.exit_code} before step {step}: see {self.log}")
+
     def wait(self) -> int:
-        """Waits for the exit code. Raises TrialFailed when the run neither makes a step nor ends in time."""
+        """Waits for the exit code. Raises TrialFailed when the run stands still."""
         assert self._process is not None
+        for _ in self.follow(WAIT_S):
+            pass
+        return self._process.wait()
+
+    def follow(self, every_s: float) -> Iterator[int]:
+        """Yields the run's step until it ends. Raises TrialFailed when it neither makes a step nor ends in time."""
         step, since = self.step, time.monotonic()
-        while (code := self._process.poll()) is None:
+        while self.exit_code is None:
             if self.step != step:
                 step, since = self.step, time.monotonic()
             if time.monotonic() - since > self._limit_s:
                 raise TrialFailed(f"the run stood still for {self._limit_s:g} s after step {step}: see {self.log}")
-            time.sleep(WAIT_S)
-        return code
+            yield step
+            time.sleep(every_s)
 
     def left_behind(self) -> list[str]:
         """Commands of the run's processes that still exist STOP_S after its end. They are then killed."""

@@ -119,7 +119,7 @@ def noise(first: Sequence[float], second: Sequence[float]) -> float:
 
 
 def _reach(run: TrainerRun, step: int, memory: list[float]) -> None:
-    run.until(lambda: run.step >= step, f"step {step}")
+    run.until_step(step)
     memory.append(memory_of(run))
 
 

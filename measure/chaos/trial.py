@@ -160,7 +160,7 @@ class _Trial:
         with self._lab.run(self._name, config.steps, *scene.settings, launcher=scene.launcher) as run:
             run.start()
             if at_step:
-                run.until(lambda: run.step >= at_step, f"step {at_step}")
+                run.until_step(at_step)
             self._break(scene, run)
             code = run.wait()
             expected = 0 if scene.resumes or scene.exit_code is None else scene.exit_code

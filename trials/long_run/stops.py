@@ -2,7 +2,6 @@
 
 import json
 import math
-import time
 from collections.abc import Sequence
 from dataclasses import asdict
 from pathlib import Path
@@ -19,7 +18,7 @@ STALL_S = 900.0
 
 def kill_and_resume(run: TrainerRun, step: int) -> list[Consumed]:
     """Returns the ledger as the killed driver left it. Raises TrialFailed."""
-    run.until(lambda: run.step >= step, f"step {step}")
+    run.until_step(step)
     run.remember()
     run.process.kill()
     run.wait()
@@ -36,10 +35,11 @@ def watch_to_the_end(run: TrainerRun, file: Path, *, steps: float = math.inf) ->
     """
     readings = []
     with file.open("w", encoding="utf-8", buffering=1) as lines:
-        while run.exit_code is None and run.step < steps:
+        for step in run.follow(READ_EVERY_S):
+            if step >= steps:
+                break
             readings.append(read_usage(run))
             lines.write(json.dumps(asdict(readings[-1])) + "\n")
-            time.sleep(READ_EVERY_S)
     if code := run.wait():
         raise TrialFailed(f"the run ended with exit code {code}: see {run.log}")
     return readings

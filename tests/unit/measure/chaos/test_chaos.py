@@ -6,6 +6,7 @@ import mmap
 import os
 import sys
 from pathlib import Path
+from types import SimpleNamespace
 
 import psutil
 import pytest
@@ -120,6 +121,31 @@ def test_a_run_that_ends_or_stands_still_fails_the_trial(tmp_path):
         run.start()
         with pytest.raises(TrialFailed, match=r"step 9 was not seen within 0\.01 s"):
             run.until(lambda: run.step >= 9, "step 9")
+
+
+def test_the_limit_is_for_each_step_and_not_for_all_steps_before_the_awaited_one(tmp_path, monkeypatch):
+    now = [0]
+    ledger = tmp_path / "ledger.jsonl"
+
+    def make_step(_):
+        now[0] += 10
+        ledger.write_text(json.dumps({"step": min(now[0] // 10, 9)}) + "\n")
+
+    monkeypatch.setattr("measure.chaos.scene.time", SimpleNamespace(monotonic=lambda: now[0], sleep=make_step))
+    run = TrainerRun([], folder=tmp_path, log=tmp_path / "log", limit_s=25)
+    run.until_step(7)
+    assert now == [70]
+    with pytest.raises(TrialFailed, match="stood still for 25 s after step 9"):
+        run.until_step(10)
+
+
+def test_a_run_that_has_ended_has_reached_its_last_step_and_no_later_one(tmp_path):
+    with acting(tmp_path) as run:
+        run.start()
+        run.wait()
+        run.until_step(3)
+        with pytest.raises(TrialFailed, match="exit code 5 before step 4"):
+            run.until_step(4)
 
 
 def test_leaving_a_run_ends_its_process(tmp_path):

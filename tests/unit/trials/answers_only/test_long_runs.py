@@ -8,7 +8,7 @@ from conf.loading.load import load
 from conf.runtime.errors import QuorumError
 from conf.schema.root import TrainConfig
 from measure.chaos.ledgers import Consumed
-from measure.chaos.scene import TrainerRun
+from measure.chaos.scene import TrainerRun, TrialFailed
 from querying.carriers import SqlTask
 from trials.answers_only.curve import draw_curves, list_points
 from trials.answers_only.stopped import choose_kills, list_peaks
@@ -60,6 +60,15 @@ def test_the_memory_is_read_after_the_last_step_too(tmp_path, monkeypatch):
         run.start()
         readings = stops.watch_to_the_end(run, usage)
     assert {reading.step for reading in readings} == {354}
+
+
+def test_a_run_that_stands_still_is_not_watched_for_ever(tmp_path, monkeypatch):
+    monkeypatch.setattr(stops, "READ_EVERY_S", 0.02)
+    command = [sys.executable, "-c", "import time; time.sleep(60)"]
+    with TrainerRun(command, folder=tmp_path, log=tmp_path / "log", limit_s=0.01) as run:
+        run.start()
+        with pytest.raises(TrialFailed, match="stood still"):
+            stops.watch_to_the_end(run, tmp_path / "usage.jsonl")
 
 
 def test_a_student_gets_neither_an_answer_nor_a_query():
