@@ -62,6 +62,14 @@ def test_the_memory_is_read_after_the_last_step_too(tmp_path, monkeypatch):
     assert {reading.step for reading in readings} == {354}
 
 
+def test_the_readings_end_at_the_given_step(tmp_path):
+    (tmp_path / "ledger.jsonl").write_text('{"step": 354}\n')
+    command = [sys.executable, "-c", "import time; time.sleep(0.5)"]
+    with TrainerRun(command, folder=tmp_path, log=tmp_path / "log", limit_s=60) as run:
+        run.start()
+        assert stops.watch_to_the_end(run, tmp_path / "usage.jsonl", steps=354) == []
+
+
 def test_a_run_that_stands_still_is_not_watched_for_ever(tmp_path, monkeypatch):
     monkeypatch.setattr(stops, "READ_EVERY_S", 0.02)
     command = [sys.executable, "-c", "import time; time.sleep(60)"]
