@@ -22,9 +22,10 @@ from querying.tables.limits import FileEmpty, FileUnreadable
 from querying.tables.load import Loaded, load_table
 from querying.tables.settings import advise, read_settings
 from querying.tables.sheets import name_tables
-from querying.tables.unite import AS_WRITTEN, Connect, add_name, carry_choices, list_files, unite_parts
+from querying.tables.unite import AS_WRITTEN, add_name, carry_choices, list_files, unite_parts
 from querying.tables.wholes import NO_HEADER, Whole, find_main_sheets, find_wholes, group_by_columns
 from querying.tables.workbook import list_sheets
+from querying.tables.writer import Connect
 
 _TOLD_PARTS = 3
 """The same note is told for so many parts of a table."""

@@ -7,7 +7,6 @@ folders say about the rows becomes columns.
 import re
 from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
-from contextlib import AbstractContextManager
 from dataclasses import dataclass, replace
 from datetime import date
 from pathlib import Path
@@ -22,14 +21,13 @@ from querying.tables.limits import PART_COLUMN, PART_OF, YEAR_COLUMN
 from querying.tables.markers import is_missing
 from querying.tables.settings import advise
 from querying.tables.wholes import Whole
+from querying.tables.writer import Connect
 
 AS_WRITTEN = '"/as written"'
 """A table's name that no file can have."""
 _SHOWN = 6
 _WHOLE_NUMBER = re.compile(r"-?[1-9][0-9]{0,17}|0[0-9]?")
 
-Connect = Callable[[], AbstractContextManager[duckdb.DuckDBPyConnection]]
-"""Opens the database. A connection for each file keeps the memory at that of one file."""
 LoadAsWritten = Callable[[duckdb.DuckDBPyConnection, Part, Sequence[str]], None]
 """Loads the file of a part once more, as the table AS_WRITTEN, with these columns as texts."""
 

@@ -33,6 +33,7 @@ from querying.tables.folders import ARCHIVE_SUFFIXES, TABLE_SUFFIXES
 from querying.tables.layout import describe_unread, find_common_folder, strip_endings
 from querying.tables.limits import FileUnreadable, check_size, settings_file
 from querying.tables.settings import TableSettings
+from querying.tables.writer import Connect, open_writer
 
 READ_MIB = 512
 """Memory of a connection that reads a schema, and of one that loads a table, MiB."""
@@ -204,8 +205,9 @@ def _load_all(
 ) -> None:
     from querying.tables.load_set import load_set  # most processes only open databases
 
-    loaded = load_set(partial(_connect, scratch / "loaded"), folder, paths, name, scratch, assumed, text)
-    _write_findings(scratch, Findings(lines=loaded.lines, dates=loaded.dates, choices=loaded.choices))
+    with open_writer(scratch / "loaded", READ_MIB) as connect:
+        loaded = load_set(connect, folder, paths, name, scratch, assumed, text)
+        _write_findings(connect, scratch, Findings(lines=loaded.lines, dates=loaded.dates, choices=loaded.choices))
 
 
 def load_file(
@@ -214,29 +216,25 @@ def load_file(
     """Writes the database `loaded` with the table `name` into an empty folder, and its findings as `told`."""
     from querying.tables.load import load_table  # most processes only open databases
 
-    with _connect(scratch / "loaded") as connection:
-        loaded = load_table(connection, file, identifier(name), scratch, text=text, assumed=assumed)
-    shown = loaded.shown.complete(TableSettings())
-    lines = [loaded.summary, *loaded.notes]
-    _write_findings(scratch, Findings(lines=lines, dates=shown.dates, decimal=shown.decimal, choices=loaded.choices))
+    with open_writer(scratch / "loaded", READ_MIB) as connect:
+        with connect() as connection:
+            loaded = load_table(connection, file, identifier(name), scratch, text=text, assumed=assumed)
+        shown = loaded.shown.complete(TableSettings())
+        lines = [loaded.summary, *loaded.notes]
+        findings = Findings(lines=lines, dates=shown.dates, decimal=shown.decimal, choices=loaded.choices)
+        _write_findings(connect, scratch, findings)
 
 
-def _write_findings(scratch: Path, findings: Findings) -> None:
+def _write_findings(connect: Connect, scratch: Path, findings: Findings) -> None:
     """Adds the currencies, which only whole tables show, and tells the user of the open choices."""
     from querying.tables.currency_columns import find_currency_choices
 
-    with _connect(scratch / "loaded") as connection:
+    with connect() as connection:
         choices = [*findings.choices, *find_currency_choices(connection)]
     causes = list(dict.fromkeys(choice.cause for choice in choices))[:TOLD_CHOICES]
     lines = [*findings.lines, *(f"gives no answer that depends on {cause}" for cause in causes)]
     written = json.dumps(asdict(replace(findings, lines=lines, choices=choices)))
     (scratch / "told").write_text(written, encoding="utf-8")
-
-
-def _connect(database: Path) -> duckdb.DuckDBPyConnection:
-    connection = duckdb.connect(str(database), config={"threads": "1", "memory_limit": f"{READ_MIB}MiB"})
-    connection.execute("SET enable_progress_bar = false")  # it would be drawn among a command's results
-    return connection
 
 
 @cache

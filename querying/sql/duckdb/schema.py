@@ -14,6 +14,7 @@ from querying.sql.declarations import by_name, columns_of
 from querying.sql.duckdb import made
 from querying.sql.duckdb.files import State, located, opened
 from querying.sql.examples import table_examples
+from querying.sql.files import is_single_table, is_table_set
 from querying.sql.schema import Column, DatabaseSchema, ForeignKey, Qualified, Table, fold, identifier, write_parts
 from querying.tables.limits import PART_OF
 
@@ -169,7 +170,10 @@ def _declarations(path: str, state: State) -> dict[str, str]:
     if path.endswith(made.SUFFIX):
         return made.views_of(path)
     with opened(path) as connection:
-        found = connection.execute(_VIEWS).fetchall() + connection.execute(_MACROS).fetchall()
+        found = connection.execute(_VIEWS).fetchall()
+        # Loaded tables have no macros, and DuckDB would list all of its own functions to find that out.
+        if not (is_table_set(path) or is_single_table(path)):
+            found += connection.execute(_MACROS).fetchall()
     return by_name(found)
 
 
