@@ -7,6 +7,7 @@ actor are on one machine.
 
 from collections.abc import Sequence
 from dataclasses import dataclass
+from functools import cached_property
 
 from conf.runtime.errors import QuorumError
 
@@ -21,7 +22,7 @@ class PlanImpossible(QuorumError):
     """The actors do not fit; the message shows the sums."""
 
 
-@dataclass(frozen=True, kw_only=True, slots=True)
+@dataclass(frozen=True, kw_only=True)
 class Demand:
     """The needs of one actor."""
 
@@ -41,11 +42,11 @@ class Demand:
     without_device: str = ""
     """What to do when other actors have all devices; empty: see `fewer`."""
 
-    @property
+    @cached_property
     def gpu_bytes(self) -> float:
         return sum(size for _, size in self.gpu_parts)
 
-    @property
+    @cached_property
     def host_bytes(self) -> float:
         return sum(size for _, size in self.host_parts)
 
@@ -92,6 +93,8 @@ class _Node:
 
     def take(self, demand: Demand) -> tuple[int, ...] | None:
         """The devices for this demand; None when it does not fit here."""
+        if self.host < demand.host_bytes:
+            return None
         share = min(demand.gpus, 1.0)
         fitting = [
             number
@@ -99,7 +102,7 @@ class _Node:
             if slot.share + _EXACT >= share and slot.free >= demand.gpu_bytes
         ]
         count = 0 if demand.gpus == 0 else max(1, round(demand.gpus))
-        if len(fitting) < count or self.host < demand.host_bytes:
+        if len(fitting) < count:
             return None
         chosen = tuple(fitting[:count])
         for number in chosen:
