@@ -7,9 +7,11 @@ and a restart of the service loses no request. A job that went straight to Ray h
 import asyncio
 import os
 import secrets
+from collections.abc import Callable
 from dataclasses import dataclass, field, replace
+from functools import cache
 from pathlib import Path
-from typing import Literal
+from typing import Any, Literal
 
 from pydantic import TypeAdapter, ValidationError
 
@@ -60,10 +62,14 @@ class Reply:
     """The cluster has had the machines that the job lacks, so the job waits for them without a limit."""
 
 
+_build_adapter: Callable[[type], TypeAdapter[Any]] = cache(TypeAdapter)
+"""Letters are polled, and building an adapter takes much longer than reading a letter."""
+
+
 def read_letter[Letter](kind: type[Letter], file: Path) -> Letter | None:
     """None if there is none yet, or if a power cut has left it empty."""
     try:
-        return TypeAdapter(kind).validate_json(file.read_bytes())
+        return _build_adapter(kind).validate_json(file.read_bytes())
     except (FileNotFoundError, ValidationError):
         return None
 
@@ -71,7 +77,7 @@ def read_letter[Letter](kind: type[Letter], file: Path) -> Letter | None:
 def write_letter(letter: Request | Reply, file: Path) -> None:
     """Raises OSError."""
     with replace_file(file) as stream:
-        stream.write(TypeAdapter(type(letter)).dump_json(letter))
+        stream.write(_build_adapter(type(letter)).dump_json(letter))
 
 
 class Turn:

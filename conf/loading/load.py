@@ -19,7 +19,7 @@ from typing import Any, get_args, get_origin
 from hydra.core.override_parser.types import Override
 from hydra.errors import HydraException
 from omegaconf import DictConfig, OmegaConf
-from omegaconf.errors import OmegaConfBaseException
+from omegaconf.errors import MissingMandatoryValue, OmegaConfBaseException
 from pydantic import BaseModel, ValidationError
 
 from conf.loading.compose import add_experiment, compose_files, parse_override
@@ -142,13 +142,7 @@ def _may_choose_a_type(parsed: Override) -> bool:
 def _validated[Config: BaseModel](schema: type[Config], primary: str, prepared: Sequence[str]) -> Config:
     """Raises ConfigError."""
     try:
-        composed = compose_files(primary, prepared)
-        missing = sorted(OmegaConf.missing_keys(composed))
-        if missing:
-            verb, these = ("has", "it") if len(missing) == 1 else ("have", "them")
-            shown = " ".join(f"{name}=VALUE" for name in missing)
-            raise ConfigError(f"{', '.join(missing)} {verb} no default: give {these} as {shown}")
-        values = OmegaConf.to_container(composed, resolve=True)
+        values = _resolve_values(compose_files(primary, prepared))
     except OmegaConfBaseException as error:
         place = f"{error.full_key}: " if error.full_key else ""
         raise ConfigError(place + first_line(error, otherwise="the configuration cannot be composed")) from error
@@ -166,6 +160,18 @@ def _validated[Config: BaseModel](schema: type[Config], primary: str, prepared: 
     except ValidationError as error:
         inherited = [name for name, when in _written(primary, prepared).settings.items() if when == EXPERIMENT]
         raise ConfigError(explain_validation(schema, values, error, of_experiment=inherited)) from error
+
+
+def _resolve_values(composed: DictConfig) -> object:
+    """Raises ConfigError for settings without a value, and OmegaConfBaseException."""
+    try:
+        return OmegaConf.to_container(composed, resolve=True, throw_on_missing=True)
+    except MissingMandatoryValue as error:
+        # Only now, because the search resolves every interpolation again.
+        missing = sorted(OmegaConf.missing_keys(composed))
+        verb, these = ("has", "it") if len(missing) == 1 else ("have", "them")
+        shown = " ".join(f"{name}=VALUE" for name in missing)
+        raise ConfigError(f"{', '.join(missing)} {verb} no default: give {these} as {shown}") from error
 
 
 def _has_default(config: BaseModel, primary: str, name: str) -> bool:

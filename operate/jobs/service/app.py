@@ -2,6 +2,7 @@
 
 import os
 import re
+from functools import cache, partial
 from importlib import metadata
 from typing import Any
 
@@ -66,7 +67,7 @@ def build_app(queue: JobQueue, dispatcher: Dispatcher, *, host: str, port: int, 
     add_page(app, find_run)
     open_paths = (HEALTH, DESCRIPTION, *OPEN_PATHS)
     access = Access(host=host, port=port, tokens=(token,), open_paths=open_paths, open_parents=OPEN_PARENTS)
-    app.openapi_schema = _describe_routes(app, access)
+    app.openapi = cache(partial(_describe_routes, app, access))  # type: ignore[method-assign]
     return HttpGuard(app, access=access, max_body_bytes=MAX_BODY_BYTES, streamed_below=UPLOADS)
 
 
