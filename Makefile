@@ -9,7 +9,7 @@ unexport PYTHONDONTWRITEBYTECODE
 
 .PHONY: setup gpu quickstart finer_small test test-full test-slow test-changed test-wheel test-all unit embedders semantic-readers chaos lint docs docs-serve metrics-page lock lock-gpu lock-docs clean
 
-SELDOM_IMPORTED := site-packages/(.*/(tests?|testing)/|transformers/models/(?!auto/)|vllm/(.*/)?models/|ray/rllib/|pygments/lexers/|debugpy/)
+SELDOM_IMPORTED := site-packages/(.*/(tests?|testing)/|transformers/models/(?!auto/)|vllm/(.*/)?models/|ray/(rllib|data|train|tune)/|pygments/lexers/|(debugpy|anthropic|numba|mypyc?|fontTools)/)
 
 setup: $(STAMP)
 

@@ -29,6 +29,7 @@ TRAINING = {
 }
 """Jobs of tests/integration that train as a user does, with their files."""
 SERVICES = {
+    "hosts": ("measure/test_hosts_commands", "measure/test_service_on_hosts"),
     # In this order, the last three share one Ray and one process with vLLM's imports.
     "engines": (
         "operate/test_trained_policy",
@@ -44,13 +45,13 @@ SERVICES = {
         "rollout/test_cluster_devices",
     ),
 }
-"""Its other jobs of many processes. One more job takes the remaining files."""
-PARTS = ("wheel", "training", "integration", "releases", "unit", "lint", "docs")
-"""From the longest jobs of many processes to those of one."""
+"""Its other jobs of many processes. Of the remaining files, one job takes those of the trainer, and one all others."""
+PARTS = ("wheel", "training", "integration", "releases", "lint", "unit", "docs")
+"""The jobs of many processes come first, and the shortest jobs last."""
 EXTRA_PARTS = ("quick", "slow")
 """They run only if named. `quick` takes its files from the other parts, and `slow` has the tests that those omit."""
 UNIT_JOBS = 3
-"""For each lane. Short jobs leave no core idle for long at the end, but each imports torch again."""
+"""For each lane. Each job imports torch again."""
 USUAL_FILE_S = 3.0
 
 
@@ -86,7 +87,7 @@ def list_jobs(
     jobs = {
         "training": share({name: _integration_files(stems) for name, stems in TRAINING.items()}),
         "wheel": share({"wheel": _test_files("wheel")}),
-        "integration": share(services | {"others": _others()}),
+        "integration": share(services | _group_remaining_files()),
         "unit": share({f"unit-{number}": files for number, files in enumerate(dealt, start=1)}, light=True),
         "quick": share(_match_files(QUICK_TRAININGS)) + share(_match_files(QUICK_UNITS), light=True),
         "slow": share({"slow": _list_slow_files()}, marker="slow"),
@@ -98,13 +99,16 @@ def list_jobs(
 
 
 def deal_files(files: Sequence[str], seconds: Mapping[str, float], count: int) -> list[list[str]]:
-    """Divides files among `count` jobs, so that these take about equally long."""
+    """Divides files among `count` jobs, whose times fall in the ratio count : ... : 2 : 1. The last jobs are then too
+    short to leave a core idle for long.
+    """
     jobs: list[list[str]] = [[] for _ in range(count)]
     loads = [0.0] * count
     for file in sorted(files, key=lambda file: -seconds.get(file, USUAL_FILE_S)):
-        lightest = loads.index(min(loads))
-        jobs[lightest].append(file)
-        loads[lightest] += seconds.get(file, USUAL_FILE_S)
+        file_s = seconds.get(file, USUAL_FILE_S)
+        emptiest = min(range(count), key=lambda job: (loads[job] + file_s) / (count - job))
+        jobs[emptiest].append(file)
+        loads[emptiest] += file_s
     return [sorted(own) for own in jobs]
 
 
@@ -146,9 +150,11 @@ def _integration_files(stems: Sequence[str]) -> list[str]:
     return [f"tests/integration/{stem}.py" for stem in stems]
 
 
-def _others() -> list[str]:
+def _group_remaining_files() -> dict[str, list[str]]:
     named = {file for stems in (TRAINING | SERVICES).values() for file in _integration_files(stems)}
-    return [file for file in _test_files("integration") if file not in named]
+    trainer = [file for file in _test_files("integration/trainer") if file not in named]
+    others = [file for file in _test_files("integration") if file not in named and file not in trainer]
+    return {"trainer": trainer, "others": others}
 
 
 def _pytest(name: str, files: Sequence[str], options: Sequence[str], light: bool, marker: str) -> Job:

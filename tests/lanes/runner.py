@@ -1,7 +1,7 @@
 """Runs jobs side by side in lanes, and shows their output as it comes.
 
-The lanes take jobs from the front of the list. One more lane takes light jobs from its end, and so uses the time in
-which jobs of many processes wait. A job that fails stops no other.
+The lanes take the jobs in their order. One more lane takes only light jobs, and so uses the time in which jobs of many
+processes wait. A job that fails stops no other.
 """
 
 import os
@@ -9,7 +9,6 @@ import signal
 import subprocess
 import sys
 import time
-from collections import deque
 from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import dataclass
@@ -81,15 +80,17 @@ class Running:
 
 def run_jobs(jobs: Sequence[Job], *, lanes: int, logs: Path) -> list[Ended]:
     """Runs all jobs, and returns them in the order of their ends. Each leaves its output in `logs`."""
-    waiting, running, ended = deque(jobs), dict[int, Running](), []
+    waiting, running, ended = list(jobs), dict[int, Running](), []
     try:
         while waiting or running:
             for lane in range(lanes + 1):
                 if lane in running and (done := running[lane].poll()) is not None:
                     ended.append(done)
                     del running[lane]
-                if lane not in running and waiting and (lane < lanes or waiting[-1].light):
-                    running[lane] = Running(waiting.popleft() if lane < lanes else waiting.pop(), logs)
+                fitting = [job for job in waiting if lane < lanes or job.light]
+                if lane not in running and fitting:
+                    waiting.remove(fitting[0])
+                    running[lane] = Running(fitting[0], logs)
             time.sleep(LOOK_S)
     finally:
         for one in running.values():

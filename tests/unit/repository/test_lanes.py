@@ -32,9 +32,9 @@ def test_every_test_file_is_in_one_job(lanes, quick_first):
     assert len({job.name for job in jobs}) == len(jobs)
 
 
-def test_files_are_dealt_out_by_their_time():
-    assert deal_files("abcd", {}, 2) == [["a", "c"], ["b", "d"]]
-    assert deal_files("abcd", {"a": 10, "b": 10, "c": 30}, 2) == [["c"], ["a", "b", "d"]]
+def test_files_are_dealt_out_so_that_later_jobs_are_shorter():
+    assert [len(job) for job in deal_files("abcdefghijkl", {}, 3)] == [6, 4, 2]
+    assert deal_files("abcd", {"a": 10, "b": 10, "c": 46}, 2) == [["c"], ["a", "b", "d"]]
 
 
 def test_the_slowest_files_are_named_at_the_end(capsys):
@@ -74,18 +74,18 @@ def test_every_release_is_checked_from_the_same_start(tmp_path, monkeypatch, end
     assert ended.returncode == code
 
 
-def test_lanes_run_side_by_side_from_both_ends_and_go_on_after_a_failure(tmp_path, capsys):
+def test_lanes_run_side_by_side_and_go_on_after_a_failure(tmp_path, capsys):
     def job(name: str, program: str) -> Job:
         return Job(name, (sys.executable, "-S", "-c", program), light=name != "first")
 
     waits = f"import os, time\nwhile not os.path.exists('{tmp_path}/sign'): time.sleep(0.01)\nprint('seen', end='')"
-    jobs = [job("first", waits), job("middle", f"open('{tmp_path}/sign', 'w')"), job("last", "raise SystemExit('bad')")]
+    jobs = [job("first", waits), job("middle", "raise SystemExit('bad')"), job("last", f"open('{tmp_path}/sign', 'w')")]
     ended = run_jobs(jobs, lanes=1, logs=tmp_path)
-    assert {one.job.name: one.code for one in ended} == {"first": 0, "middle": 0, "last": 1}
+    assert {one.job.name: one.code for one in ended} == {"first": 0, "middle": 1, "last": 0}
     lines = capsys.readouterr().out.splitlines()
-    assert lines.index("[last] bad") < lines.index("[middle] begins") < lines.index("[first] seen")
+    assert lines.index("[middle] bad") < lines.index("[last] begins") < lines.index("[first] seen")
     assert conclude(ended, [], 1.0, filtered=False) == 1
-    assert "FAILED: last;" in capsys.readouterr().out
+    assert "FAILED: middle;" in capsys.readouterr().out
 
 
 def test_the_further_lane_takes_no_job_of_many_processes(tmp_path, capsys):
