@@ -15,8 +15,8 @@ Connect = Callable[[], AbstractContextManager[duckdb.DuckDBPyConnection]]
 
 @contextmanager
 def open_writer(database: Path, memory_mib: int) -> Iterator[Connect]:
-    """All connections share one instance of DuckDB, which takes longer to start than a small table takes to load. Only
-    one may be open at a time. Raises duckdb.Error.
+    """Yields a function that connects to `database`. Only one connection may be open at a time. All share an instance
+    of DuckDB, which takes longer to start than a small table takes to load. Raises duckdb.Error.
     """
     with duckdb.connect(config={"threads": "1", "memory_limit": f"{memory_mib}MiB"}) as instance:
         # An instance without a file of its own would spill into the working directory.
@@ -33,5 +33,6 @@ def _attach(instance: duckdb.DuckDBPyConnection, database: Path) -> Iterator[duc
             connection.execute(f"USE {catalog}")
             connection.execute("SET enable_progress_bar = false")  # it would be drawn among a command's results
             yield connection
+            connection.execute("CHECKPOINT")  # DETACH would write too, but hides the cause of a failure
     finally:
         instance.execute(f"DETACH {catalog}")
