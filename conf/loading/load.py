@@ -167,7 +167,7 @@ def _resolve_values(composed: DictConfig) -> object:
     try:
         return OmegaConf.to_container(composed, resolve=True, throw_on_missing=True)
     except MissingMandatoryValue as error:
-        # Only now, because the search resolves every interpolation again.
+        # missing_keys resolves every interpolation again, so it runs only after a failure.
         missing = sorted(OmegaConf.missing_keys(composed))
         verb, these = ("has", "it") if len(missing) == 1 else ("have", "them")
         shown = " ".join(f"{name}=VALUE" for name in missing)
