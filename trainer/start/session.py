@@ -4,7 +4,7 @@ import logging
 import math
 import time
 from collections.abc import Iterator
-from contextlib import ExitStack, contextmanager
+from contextlib import ExitStack, closing, contextmanager
 from pathlib import Path
 
 from conf.runtime.copies import guard_copies
@@ -82,15 +82,18 @@ class Session:
     def running(self) -> Iterator[None]:
         """Opens the console. However the block ends, what it has started is stopped and the outcome is recorded."""
         config = self._config
-        self.console = open_console(
-            config.logging.progress, steps=config.pipeline.steps, minutes=config.pipeline.minutes
-        )
-        self.memory = MemoryWatch()
         status: Status = "failed"
         cause: str | None = None
         cache = Path(config.sft.cache)
         guard = guard_copies(self.folder.path, list_sources(config), caches=[cache], is_own=True)
-        with guard, listening(Lines(self.console.note), self.folder.events), use_cache(cache):
+        console = open_console(config.logging.progress, steps=config.pipeline.steps, minutes=config.pipeline.minutes)
+        with (
+            closing(console) as self.console,
+            closing(MemoryWatch()) as self.memory,
+            guard,
+            listening(Lines(console.note), self.folder.events),
+            use_cache(cache),
+        ):
             try:
                 with self.preemption.listening(), self.opened:
                     yield
@@ -153,12 +156,10 @@ class Session:
             self._late.hurry(min(LATE_CHECK_S, left_s))
 
     def _end(self, status: Status, cause: str | None) -> None:
-        self.memory.close()
         if self._late is not None:
             self._late.close()
         if self.folder.is_present:  # or its name may be another run's by now
             self._record_end(status, cause)
-        self.console.close()
 
     def _record_end(self, status: Status, cause: str | None) -> None:
         has_rows = self.record.end(status, cause, wall_s=self.elapsed_s, pending=self.clock.take_step())

@@ -1,10 +1,12 @@
 """The records of a run whose driver was killed, and the log of one that trains no SFT stage."""
 
 import asyncio
+import errno
 import json
 import os
 import shutil
 import signal
+import threading
 from contextlib import nullcontext
 from functools import partial
 from pathlib import Path
@@ -67,6 +69,17 @@ def test_the_index_shows_the_last_saved_step(train_and_kill, monkeypatch):
     train_and_kill(RunRecord, "end", "checkpoint.every=2")
     (row,) = INDEX.rows()
     assert (row.outcome, row.steps) == ("running", 4)
+
+
+@pytest.mark.parametrize("failing", ["conf.runtime.copies.note_sources", "trainer.recording.run_record.RunRecord.end"])
+def test_a_run_that_fails_before_or_after_its_stages_stops_printing_and_measuring(train, monkeypatch, failing):  # noqa: F811
+    def fill_disk(*_, **__):
+        raise OSError(errno.ENOSPC, "No space left on device")
+
+    monkeypatch.setattr(failing, fill_disk)
+    with pytest.raises(OSError, match="No space left on device"):
+        train({"sql": OLDEST}, "pipeline.steps=1")
+    assert {thread.name for thread in threading.enumerate()} & {"heartbeat", "memory watch"} == set()
 
 
 def test_an_index_that_cannot_be_written_at_a_checkpoint_ends_no_run(train, monkeypatch, capsys):  # noqa: F811
