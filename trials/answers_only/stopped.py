@@ -15,7 +15,7 @@ from statistics import median
 from conf.loading.load import load
 from conf.runtime.errors import QuorumError
 from conf.runtime.output import refuse_existing, replace_text
-from conf.runtime.terminal import tell_errors
+from conf.runtime.terminal import tell_errors, terminable
 from conf.schema.root import TrainConfig
 from measure.chaos.ledgers import read_ledger
 from measure.chaos.scene import TrainerRun
@@ -79,7 +79,9 @@ def run_trial(settings: Sequence[str]) -> Json:
 def main() -> int:
     parser = ArgumentParser(prog="python -m trials.answers_only.stopped", description=__doc__)
     parser.add_argument("settings", nargs=REMAINDER, help="those of `quorum train`, for a run without an SFT stage")
-    sys.stdout.write(json.dumps(run_trial(parser.parse_args().settings), indent=1) + "\n")
+    with terminable():  # the training has a session of its own, and would go on
+        result = run_trial(parser.parse_args().settings)
+    sys.stdout.write(json.dumps(result, indent=1) + "\n")
     return 0
 
 

@@ -11,7 +11,7 @@ from pathlib import Path
 
 from conf.loading.quoting import quoted
 from conf.runtime.output import replace_text
-from conf.runtime.terminal import tell_errors
+from conf.runtime.terminal import tell_errors, terminable
 from measure.chaos.ledgers import read_ledger
 from measure.chaos.scene import TrainerRun, TrialFailed
 from measure.chaos.trial import TRAINER
@@ -55,7 +55,8 @@ def main() -> int:
     parser.add_argument("model", help="a run of `quorum sft experiment=quickstart_reasoning`")
     parser.add_argument("output", type=Path, help="a new folder for the run, its log and result.json")
     arguments = parser.parse_args()
-    return run_trial(arguments.model, arguments.output)
+    with terminable():  # the training has a session of its own, and would go on
+        return run_trial(arguments.model, arguments.output)
 
 
 if __name__ == "__main__":

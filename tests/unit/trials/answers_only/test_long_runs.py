@@ -1,5 +1,7 @@
 """A stopped run's groups and memory, the curves, and the questions of the trial of distillation."""
 
+import importlib
+import signal
 import sys
 
 import pytest
@@ -137,3 +139,29 @@ def test_one_kill_lies_between_checkpoints_and_one_at_a_checkpoint():
 def test_a_run_that_cannot_be_counted_is_refused_before_it_starts(setting):
     with pytest.raises(QuorumError, match=setting.partition("=")[0]):
         choose_kills(load_recipe(setting))
+
+
+@pytest.mark.parametrize(
+    ("module", "arguments"),
+    [
+        (
+            "trials.answers_only.stopped",
+            ["experiment=wtq", "data.root=wtq", "sft.enabled=false", "checkpoint.every=12"],
+        ),
+        ("trials.long_run.__main__", ["model", "output"]),
+    ],
+)
+def test_sigterm_to_a_trial_ends_its_training(tmp_path, monkeypatch, module, arguments):
+    trial, runs = importlib.import_module(module), []
+
+    def terminate(run, step):
+        runs.append(run)
+        assert signal.getsignal(signal.SIGTERM) != signal.SIG_DFL  # or the signal would end pytest
+        signal.raise_signal(signal.SIGTERM)
+
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setattr(sys, "argv", ["trial", *arguments])
+    monkeypatch.setattr(trial, "TRAINER", [sys.executable, "-c", "import time; time.sleep(600)"])
+    monkeypatch.setattr(trial, "kill_and_resume", terminate)
+    assert trial.main() == 143
+    assert [run.exit_code for run in runs] == [-signal.SIGTERM]
