@@ -1,35 +1,20 @@
-"""Limits on the size and duration of request headers, which an ASGI middleware never sees."""
+"""A limit on the duration of request headers, which an ASGI middleware never sees."""
 
 import asyncio
 
 from uvicorn.protocols.http.httptools_impl import HttpToolsProtocol
 
-MAX_HEADER_BYTES = 2**17
-"""A connection is closed if its headers have not ended after this many bytes."""
-
 
 class TimedProtocol(HttpToolsProtocol):
-    """uvicorn's protocol with two limits. uvicorn itself would wait for headers forever, and keep any number of
-    them.
-    """
+    """uvicorn's protocol, which by itself limits the size of headers, but would wait for them forever."""
 
     header_timeout_s = 20.0
     """Longest time from the start of a connection, or from a request's first byte, to the end of the headers."""
     _limit: asyncio.TimerHandle | None = None
-    _waiting = 0
-    """Number of bytes received since the headers began."""
 
     def connection_made(self, transport: asyncio.Transport) -> None:  # type: ignore[override]
         super().connection_made(transport)
         self._begin()
-
-    def data_received(self, data: bytes | memoryview) -> None:
-        super().data_received(data)
-        if self._limit is None:
-            return
-        self._waiting += len(data)
-        if self._waiting > MAX_HEADER_BYTES:
-            self.transport.close()
 
     def on_message_begin(self) -> None:
         super().on_message_begin()
@@ -51,4 +36,3 @@ class TimedProtocol(HttpToolsProtocol):
         if self._limit is not None:
             self._limit.cancel()
             self._limit = None
-            self._waiting = 0

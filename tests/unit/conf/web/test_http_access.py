@@ -240,10 +240,10 @@ def test_slow_headers_and_slow_bodies_end(port: int) -> None:
 
 
 def test_headers_without_end_are_not_kept(port: int) -> None:
-    said, _ = until_closed(port, b"POST / HTTP/1.1\r\nX-Long: " + b"x" * 200_000)
-    assert said == b""
-    said, _ = until_closed(port, b"POST / HTTP/1.1\r\n" + b"X-Many: x\r\n" * 20_000)
-    assert said == b""
+    for headers in (b"X-Long: " + b"x" * 70_000, b"X-Many: x\r\n" * 7_000):
+        # One byte too many: a server that closes while bytes still come would reset the connection.
+        said, _ = until_closed(port, (b"POST / HTTP/1.1\r\n" + headers)[: 2**16 + 1])
+        assert said.startswith(b"HTTP/1.1 400")
     long = post(port, b"x", **{"X-Long": "x" * 50_000})
     assert long == (200, b"x")
 
