@@ -49,24 +49,21 @@ def fill_pass(
     vocabulary: int,
 ) -> list[TrainingSequence]:
     """Sequences of random tokens that fill one pass, as far as `groups` can. With `shared`, a prompt counts once for
-    its group, and the last completion takes the remaining room.
+    its group. Sequences are shorter than the given lengths where that fills more of the pass, as real ones can.
     """
     generator = random.Random(0)
 
     def draw_tokens(count: int) -> tuple[int, ...]:
         return tuple(generator.choices(range(vocabulary), k=count))
 
-    sequences: list[TrainingSequence] = []
-    room = budget
-    for group in range(groups):
-        prompt = draw_tokens(prompt_tokens)
-        for member in range(group_size):
-            if member == 0 or not shared:
-                room -= prompt_tokens
-            length = min(completion_tokens, room)
-            if length <= 0 or (length < completion_tokens and not shared):
-                return sequences
-            room -= length
+    if shared:
+        sizes = _size_groups(budget, prompt_tokens, completion_tokens, groups=groups, group_size=group_size)
+    else:
+        sizes = _size_rows(budget, prompt_tokens, completion_tokens, most=groups * group_size)
+    sequences = []
+    for group, (prompt_length, lengths) in enumerate(sizes):
+        prompt = draw_tokens(prompt_length)
+        for length in lengths:
             sequence = TrainingSequence(
                 group_index=group,
                 prompt_ids=prompt,
@@ -76,3 +73,33 @@ def fill_pass(
             )
             sequences.append(sequence)
     return sequences
+
+
+type _GroupSize = tuple[int, list[int]]
+"""The length of a prompt, and those of its completions."""
+
+
+def _size_groups(
+    budget: int, prompt_tokens: int, completion_tokens: int, *, groups: int, group_size: int
+) -> list[_GroupSize]:
+    """Whole groups, and a last one that takes the remaining room."""
+    sizes: list[_GroupSize] = []
+    room = budget
+    while len(sizes) < groups and room > 1:
+        prompt_length = min(prompt_tokens, room - 1)
+        sampled = min(group_size * completion_tokens, room - prompt_length)
+        lengths = [min(completion_tokens, sampled - start) for start in range(0, sampled, completion_tokens)]
+        sizes.append((prompt_length, lengths))
+        room -= prompt_length + sampled
+    return sizes
+
+
+def _size_rows(budget: int, prompt_tokens: int, completion_tokens: int, *, most: int) -> list[_GroupSize]:
+    """At most so many padded rows of one length: the longest, or a shorter one if a further row gives more tokens."""
+    longest = prompt_tokens + completion_tokens
+    rows, length = min(most, budget // longest), longest
+    shorter = budget // (rows + 1)
+    if rows < most and (rows + 1) * shorter > rows * longest:
+        rows, length = rows + 1, shorter
+    sampled = min(completion_tokens, length - 1)
+    return [(length - sampled, [sampled])] * rows

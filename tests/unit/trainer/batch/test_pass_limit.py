@@ -14,10 +14,28 @@ def test_halving_ends_at_one_sequence():
 
 
 @pytest.mark.parametrize(
-    ("shared", "groups", "lengths"), [(True, 9, [10, 10, 10, 10, 5]), (True, 1, [10, 10, 10]), (False, 9, [10, 10])]
+    ("shared", "groups", "lengths"), [(True, 9, [10, 10, 10, 10, 5]), (True, 1, [10, 10, 10]), (False, 9, [10, 10, 10])]
 )
 def test_the_largest_pass_fills_the_budget_as_far_as_the_groups_can(shared, groups, lengths):
     sizes = {"prompt_tokens": 20, "completion_tokens": 10, "group_size": 3, "vocabulary": 1000}
     sequences = fill_pass(budget=85, groups=groups, shared=shared, **sizes)
     assert [sequence.sampled_tokens for sequence in sequences] == lengths
     assert len((shared_rows if shared else padded_rows)(sequences, budget=85)) == 1
+
+
+@pytest.mark.parametrize(
+    ("shared", "budget", "groups", "sizes"),
+    [
+        (True, 70, 9, [(20, 10)] * 3 + [(19, 1)]),
+        (True, 55, 9, [(20, 10)] * 3 + [(4, 1)]),
+        (True, 51, 9, [(20, 10)] * 3),
+        (False, 85, 9, [(18, 10)] * 3),
+        (False, 61, 9, [(20, 10)] * 2),
+        (False, 119, 1, [(20, 10)] * 3),
+    ],
+)
+def test_shorter_prompts_take_the_room_that_the_longest_would_leave(shared, budget, groups, sizes):
+    longest = {"prompt_tokens": 20, "completion_tokens": 10, "group_size": 3, "vocabulary": 1000}
+    sequences = fill_pass(budget=budget, groups=groups, shared=shared, **longest)
+    assert [(len(sequence.prompt_ids), sequence.sampled_tokens) for sequence in sequences] == sizes
+    assert len((shared_rows if shared else padded_rows)(sequences, budget=budget)) == 1

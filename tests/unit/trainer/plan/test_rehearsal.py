@@ -54,7 +54,8 @@ def rehearsals(request, tmp_path_factory):
         shape = shape_of(config.model)
         choice = find_choice(config, shape, assumed(config))
         config = applied(config, choice | {"plan.completion_tokens": min(300, config.rollout.sampling.max_tokens)})
-        (folder / f"{name}.pickle").write_bytes(pickle.dumps((config, replace(shape, layers=request.param))))
+        rehearsed = replace(shape, layers=min(request.param, shape.layers))
+        (folder / f"{name}.pickle").write_bytes(pickle.dumps((config, rehearsed)))
     command = [sys.executable, "-m", "tests.support.models.rehearsal", str(folder)]
     return folder, subprocess.run(command, cwd=ROOT, capture_output=True, text=True, timeout=1800).stderr
 
