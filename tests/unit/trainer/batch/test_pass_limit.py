@@ -32,6 +32,7 @@ def test_the_largest_pass_fills_the_budget_as_far_as_the_groups_can(shared, grou
         (False, 85, 9, [(18, 10)] * 3),
         (False, 61, 9, [(20, 10)] * 2),
         (False, 119, 1, [(20, 10)] * 3),
+        (False, 200, 1, [(20, 10)] * 3),
     ],
 )
 def test_shorter_prompts_take_the_room_that_the_longest_would_leave(shared, budget, groups, sizes):
@@ -39,3 +40,9 @@ def test_shorter_prompts_take_the_room_that_the_longest_would_leave(shared, budg
     sequences = fill_pass(budget=budget, groups=groups, shared=shared, **longest)
     assert [(len(sequence.prompt_ids), sequence.sampled_tokens) for sequence in sequences] == sizes
     assert len((shared_rows if shared else padded_rows)(sequences, budget=budget)) == 1
+
+
+def test_a_row_that_is_shorter_than_a_completion_keeps_a_prompt():
+    sizes = {"prompt_tokens": 2, "completion_tokens": 28, "groups": 9, "group_size": 3}
+    sequences = fill_pass(budget=75, shared=False, vocabulary=1000, **sizes)
+    assert [(len(sequence.prompt_ids), sequence.sampled_tokens) for sequence in sequences] == [(1, 24)] * 3
