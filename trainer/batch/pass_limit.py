@@ -95,7 +95,7 @@ def _size_groups(
 
 
 def _size_rows(budget: int, prompt_tokens: int, completion_tokens: int, *, most: int) -> list[_GroupSize]:
-    """At most so many padded rows of one length: the longest, or a shorter one if a further row gives more tokens."""
+    """Up to `most` rows of equal length. They are shortened if one more row then gives the pass more tokens."""
     longest = prompt_tokens + completion_tokens
     rows, length = min(most, budget // longest), longest
     shorter = budget // (rows + 1)

@@ -79,7 +79,7 @@ def run_trial(settings: Sequence[str]) -> Json:
 def main() -> int:
     parser = ArgumentParser(prog="python -m trials.answers_only.stopped", description=__doc__)
     parser.add_argument("settings", nargs=REMAINDER, help="those of `quorum train`, for a run without an SFT stage")
-    with terminable():  # the training has a session of its own, and would go on
+    with terminable():  # otherwise SIGTERM would leave the training's process running
         result = run_trial(parser.parse_args().settings)
     sys.stdout.write(json.dumps(result, indent=1) + "\n")
     return 0

@@ -55,7 +55,7 @@ def main() -> int:
     parser.add_argument("model", help="a run of `quorum sft experiment=quickstart_reasoning`")
     parser.add_argument("output", type=Path, help="a new folder for the run, its log and result.json")
     arguments = parser.parse_args()
-    with terminable():  # the training has a session of its own, and would go on
+    with terminable():  # otherwise SIGTERM would leave the training's process running
         return run_trial(arguments.model, arguments.output)
 
 
